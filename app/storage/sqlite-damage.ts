@@ -1,6 +1,8 @@
 /** Detects damage to a SQLite database that SQLite does not report, or reports only to the request that meets it. */
 
+import { rmSync } from 'node:fs';
 import { open, realpath } from 'node:fs/promises';
+import type { DatabaseSync } from 'node:sqlite';
 import { ignoreMissing } from '../platform/file-errors.ts';
 import { StoreUnavailable } from './errors.ts';
 import { observeFailures } from './observe-failures.ts';
@@ -34,6 +36,16 @@ export async function findLostLog(file: string): Promise<string | undefined> {
   // Read the index first. SQLite flushes the log's header before the index counts any frame.
   if (!(await hasPendingFrames(index)) || (await startsWith(log, LOG_MAGIC))) return undefined;
   return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server and delete ${index}`;
+}
+
+/**
+ * Locks a database against all other connections until this one closes, which then checkpoints the write-ahead log.
+ * @throws SQLite's busy error if another process has the database open
+ */
+export function lockExclusively(database: DatabaseSync): void {
+  database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT');
+  // In this mode, SQLite would delete the log but leave the index of a crashed process, so the log would seem lost.
+  rmSync(`${database.location()}-shm`, { force: true });
 }
 
 async function hasPendingFrames(indexFile: string): Promise<boolean> {

@@ -20,7 +20,7 @@ export async function isSameStore(file: string, copy: string): Promise<boolean> 
 
 /** Whether `file` is an intact and complete accounts database with a supported schema. */
 export async function isUsableStore(file: string): Promise<boolean> {
-  if (!isIntact(file) || !hasTablesAndNoViews(file, ACCOUNT_TABLES)) return false;
+  if (!(await isIntact(file)) || !hasTablesAndNoViews(file, ACCOUNT_TABLES)) return false;
   return (await accountsGaps(file)).length === 0 && (await hasKnownSchema(file));
 }
 

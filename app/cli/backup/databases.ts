@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
+import { findLostLog, lockExclusively } from '../../storage/sqlite-damage.ts';
 import { isBusyError, isCorruptionError } from '../../storage/sqlite-errors.ts';
 import { quoteUntrusted } from './manifest.ts';
 
@@ -33,9 +34,13 @@ export function findCorruption(file: string): string | undefined {
   }
 }
 
-/** Whether a database exists and passes the integrity check. @throws Error if the file cannot be read */
-export function isIntact(file: string): boolean {
-  return existsSync(file) && findCorruption(file) === undefined;
+/**
+ * Whether a database exists, has all its commits and passes the integrity check. A database that has lost its
+ * write-ahead log is not opened, because that would destroy the evidence.
+ * @throws Error if the file cannot be read
+ */
+export async function isIntact(file: string): Promise<boolean> {
+  return existsSync(file) && (await findLostLog(file)) === undefined && findCorruption(file) === undefined;
 }
 
 /**
@@ -56,11 +61,11 @@ export function hasTablesAndNoViews(file: string, names: readonly string[]): boo
  * Corruption errors are ignored, because a restore must be able to replace a corrupt database.
  * @throws Error if another process has the database open, such as a backup or an orphaned storage service
  */
-export function checkpointDatabase(file: string): void {
-  if (!existsSync(file)) return;
+export async function checkpointDatabase(file: string): Promise<void> {
+  if (!existsSync(file) || (await findLostLog(file)) !== undefined) return;
   try {
     using database = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS });
-    database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT');
+    lockExclusively(database);
   } catch (cause) {
     if (isBusyError(cause)) throw new Error(`another process has ${file} open: stop it first`, { cause });
     if (!isCorruptionError(cause)) throw new Error(`${file} cannot be opened for writing`, { cause });

@@ -24,7 +24,6 @@ import { MIGRATIONS, openRecords, RecordsRefused } from '../../services/syncstor
 import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { recordsGaps } from '../../storage/sqlite-completeness.ts';
-import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
 import {
   isSameStore,
@@ -115,10 +114,8 @@ async function restoreInto(
       const manifest = await unpackInto(staging, { source: source.stream, owner: findServiceOwner(folder), onBytes });
       progress.print('checking');
       await checkDatabases(staging);
-      // The checkpoint destroys the evidence.
-      const hasLostCommits = (await findLostLog(join(folder, ACCOUNTS_FILE))) !== undefined;
-      for (const name of DATABASES) checkpointDatabase(join(folder, name));
-      const prepared = await prepare(staging, { folder, contents: manifest, mysql, hasLostCommits });
+      for (const name of DATABASES) await checkpointDatabase(join(folder, name));
+      const prepared = await prepare(staging, { folder, contents: manifest, mysql });
       if (keepAccounts === true && prepared.accounts === 'restored') throw new Error(ACCOUNTS_NOT_KEPT);
       // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
@@ -192,9 +189,7 @@ async function prepare(
     folder,
     contents: manifest,
     mysql,
-    hasLostCommits,
-  }: Pick<RestoreOptions, 'mysql'> &
-    Pick<AccountsChoice, 'folder' | 'hasLostCommits'> & { readonly contents: BackupManifest },
+  }: Pick<RestoreOptions, 'mysql'> & Pick<AccountsChoice, 'folder'> & { readonly contents: BackupManifest },
 ): Promise<PreparedRestore> {
   const now = Date.now();
   const recordsFile = join(folder, RECORDS_FILE);
@@ -204,7 +199,7 @@ async function prepare(
   const isOnMysql = mysql !== undefined || usesMysql(folder) || USER_LIST_FILE in manifest.files;
   const accounts = isOnMysql
     ? { keepsAccounts: true, ...(await matchCurrentAccounts({ staging, folder, file: mysql, isFolderNewer })) }
-    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, hasLostCommits, now, manifest });
+    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now, manifest });
   const { keepsAccounts, keepsKeyring, users } = accounts;
   // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
   const isFolderCurrent = keepsAccounts && isFolderNewer;
@@ -225,7 +220,7 @@ async function prepare(
   const usersWithDeletedData = hasRecords
     ? prepareRestoredRecords({
         file: realPathOf(join(staging, RECORDS_FILE)),
-        newerFile: isFolderNewer && isReadable(recordsFile) ? recordsFile : undefined,
+        newerFile: isFolderNewer && (await isReadable(recordsFile)) ? recordsFile : undefined,
         keepsAccounts,
         users,
         now: toSyncTime(now),
@@ -241,8 +236,6 @@ async function prepare(
 interface AccountsChoice {
   readonly folder: string;
   readonly isFolderNewer: boolean;
-  /** Whether the folder's accounts have lost their write-ahead log, and so may be older than the backup's. */
-  readonly hasLostCommits: boolean;
   /** ms since the epoch */
   readonly now: number;
   readonly manifest: BackupManifest;
@@ -252,14 +245,10 @@ interface AccountsChoice {
  * Chooses between the folder's accounts and the backup's. If the backup's are used, revokes their credentials, and skips
  * the Sync uids that may have been assigned since.
  */
-async function prepareSqliteAccounts(
-  staging: string,
-  { folder, isFolderNewer, hasLostCommits, now, manifest }: AccountsChoice,
-) {
+async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, now, manifest }: AccountsChoice) {
   const accountsFile = join(folder, ACCOUNTS_FILE);
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
-  const hasNewerAccounts =
-    isFolderNewer && !hasLostCommits && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
+  const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
   const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
   const keepsAccounts = keyringChoice.decryptsNewerAccounts;
   if (!keepsAccounts) {
@@ -307,8 +296,8 @@ async function checkSpaceForMounted(folder: string, staging: string): Promise<vo
 }
 
 /** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
-function isReadable(file: string): boolean {
-  if (!isIntact(file) || recordsGaps(file, MIGRATIONS).length > 0) return false;
+async function isReadable(file: string): Promise<boolean> {
+  if (!(await isIntact(file)) || recordsGaps(file, MIGRATIONS).length > 0) return false;
   try {
     openRecords(file).close();
     return true;

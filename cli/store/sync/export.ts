@@ -7,6 +7,7 @@ import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../../../app/services/syncs
 import { readAddresses } from '../../../app/services/syncstorage/store/addresses.ts';
 import { MIGRATIONS, openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { assertNoGaps, recordsGaps } from '../../../app/storage/sqlite-completeness.ts';
+import { lockExclusively } from '../../../app/storage/sqlite-damage.ts';
 
 /** The rows of each kind. Times are in hundredths of a second since the epoch, but `revokedBefore` is in ms. */
 export interface SyncRows {
@@ -133,7 +134,7 @@ function isUsable(file: string): boolean {
 /** A storage service that runs without its box holds no lock on the data folder, but this one conflicts with it. */
 function lock(database: DatabaseSync): void {
   try {
-    database.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT');
+    lockExclusively(database);
   } catch (cause) {
     if ((cause as { errcode?: number }).errcode !== SQLITE_BUSY) throw cause;
     throw new Error(`${database.location()} is open in another process: stop the storage service first`, { cause });

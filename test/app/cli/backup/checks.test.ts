@@ -145,6 +145,33 @@ test('the verification code of a verified account need not decrypt', async () =>
   expect(await backUp()).toMatchObject({ code: 0 });
 });
 
+/** Leaves the files as a crash does, with a commit only in the write-ahead log. */
+async function crash(name: string): Promise<void> {
+  const files = ['', '-wal', '-shm'].map((suffix) => at(name + suffix));
+  const database = new DatabaseSync(at(name));
+  database.exec('PRAGMA application_id = 1');
+  const contents = await Promise.all(files.map((path) => readFile(path)));
+  database.close();
+  for (const [index, path] of files.entries()) await writeFile(path, contents[index] ?? '');
+}
+
+test('accounts that have lost their write-ahead log are not backed up or kept, even after a refused restore', async () => {
+  await backUp();
+  await crash('accounts.sqlite');
+  await rm(at('accounts.sqlite-wal'));
+  await expect(command('backup', `${file}.2`, '--data', box.folder)).rejects.toMatchObject(failure(/-wal is missing/));
+  await expect(command('restore', file, '--data', box.folder, '--keep-accounts')).rejects.toMatchObject({ code: 1 });
+  expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'restored' });
+});
+
+test('after a crash, a refused restore does not make a write-ahead log seem lost', async () => {
+  await backUp();
+  await rm(at('backups'));
+  await crash('records.sqlite');
+  await expect(command('restore', file, '--data', box.folder, '--keep-accounts')).rejects.toMatchObject({ code: 1 });
+  expect(await command('backup', `${file}.2`, '--data', box.folder)).toMatchObject({ code: 0 });
+});
+
 test('a restore replaces incomplete databases', async () => {
   await backUp();
   execute('accounts.sqlite', 'DROP TABLE devices');
