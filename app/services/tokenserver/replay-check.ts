@@ -1,5 +1,6 @@
 /** A health check that repeats the last failed token request, so that it also finds causes that nobody has listed. */
 
+import { StoreUnavailable } from '../../storage/errors.ts';
 import { TOKEN_ERRORS, TokenRefused } from './token-errors.ts';
 
 export interface ReplayCheck {
@@ -27,9 +28,13 @@ export function createReplayCheck(): ReplayCheck {
       const operation = lastFailed;
       const failure = await failureOf(operation);
       if (failure === undefined && lastFailed === operation) lastFailed = undefined;
+      if (failure === undefined) return;
       // One user's trouble must not take a region out of DNS.
-      if (failure !== undefined && (lastServed === undefined || (await failureOf(lastServed)) !== undefined))
-        throw failure;
+      const servesOthers = await lastServed?.().then(
+        () => true,
+        () => false,
+      );
+      if (servesOthers !== true) throw failure;
     },
   };
 }
@@ -43,9 +48,11 @@ async function failureOf(operation: (() => Promise<unknown>) | undefined): Promi
   }
 }
 
-/** A full server turns away new users, but still serves the others. */
+/**
+ * A full server turns away new users, but still serves the others. The store has its own health check, and one user can
+ * make it unavailable to themselves, by conflicts or by exceeding a limit.
+ */
 function isServerFailure(error: unknown): boolean {
-  return (
-    !(error instanceof TokenRefused) || (TOKEN_ERRORS[error.code].statusCode >= 500 && error.code !== 'NO_CAPACITY')
-  );
+  if (!(error instanceof TokenRefused)) return !(error instanceof StoreUnavailable);
+  return TOKEN_ERRORS[error.code].statusCode >= 500 && error.code !== 'NO_CAPACITY';
 }

@@ -48,7 +48,12 @@ export interface VerificationLimit {
 
 /** @param now a monotonic clock in ms */
 export function createVerificationLimit(now: () => number): VerificationLimit {
-  const usersByClientState = new LRUCache<string, string>({ max: CACHE_SIZE });
+  const usersByClientState = new Map<string, string>();
+  // Each user has one entry, so that nobody can evict the others by changing keys.
+  const clientStatesByUser = new LRUCache<string, string>({
+    max: CACHE_SIZE,
+    dispose: (clientState) => usersByClientState.delete(clientState),
+  });
   const perUser = createRateLimit({ ...USER_LIMIT, now });
   const shared = createRateLimit({ ...UNKNOWN_KEYS_LIMIT, now });
   return {
@@ -56,7 +61,10 @@ export function createVerificationLimit(now: () => number): VerificationLimit {
       const user = usersByClientState.get(clientState);
       return (user !== undefined && perUser.take(user) === 0) || shared.take('') === 0;
     },
-    noteAdmitted: ({ email, clientState }) => void usersByClientState.set(clientState, email),
+    noteAdmitted: ({ email, clientState }) => {
+      clientStatesByUser.set(email, clientState);
+      usersByClientState.set(clientState, email);
+    },
   };
 }
 

@@ -20,6 +20,7 @@ beforeEach(async () => {
   const { url } = accounts;
   const limit = createVerificationLimit(() => 0);
   limit.noteAdmitted({ email: `${UID}@a`, clientState: KNOWN_KEY });
+  for (let key = 0; key <= 10_000; key += 1) limit.noteAdmitted({ email: 'changes-keys@a', clientState: `key ${key}` });
   const authenticate = createOAuthAuthenticator({
     ...{ url, issuer: url, keys: createPublishedKeys(url).getKey, acceptsOpaqueTokens: true, limit },
     ...{ usersHost: 'a', agent: getGlobalDispatcher(), now: Date.now },

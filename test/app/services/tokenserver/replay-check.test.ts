@@ -3,6 +3,7 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import { createReplayCheck, type ReplayCheck } from '../../../../app/services/tokenserver/replay-check.ts';
 import { type TokenErrorCode, TokenRefused } from '../../../../app/services/tokenserver/token-errors.ts';
+import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 
 let replay: ReplayCheck;
 let errors: Record<string, TokenErrorCode>;
@@ -34,8 +35,15 @@ test("one user's failure counts only if the user before them fails too", async (
   errors = { ana: 'UNAVAILABLE' };
   await request('ana');
   expect(await isHealthy()).toBe(true);
-  errors = { ana: 'UNAVAILABLE', bob: 'UNAVAILABLE' };
-  expect(await isHealthy()).toBe(false);
+  for (const bob of ['UNAVAILABLE', 'NEW_USERS_DISABLED'] as const) {
+    errors = { ana: 'UNAVAILABLE', bob };
+    expect(await isHealthy()).toBe(false);
+  }
+});
+
+test("a user who exceeds the store's limit does not count", async () => {
+  await replay.watch(() => Promise.reject(new StoreUnavailable('too many confirmations'))).catch(() => undefined);
+  expect(await isHealthy()).toBe(true);
 });
 
 test.each(['NEW_USERS_DISABLED', 'STALE_CLIENT_STATE', 'NO_CAPACITY'] as const)('%s does not count', async (code) => {
