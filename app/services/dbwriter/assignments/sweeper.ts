@@ -168,8 +168,12 @@ function createSweep({
   }
   let sweptAt = now();
   return async () => {
-    // After the clock was set back, new entries sort before the cursor.
-    if (now() < sweptAt) processedCursor = undefined;
+    // After the clock was set back, new entries sort before the cursor, so begin again as after a restart.
+    if (now() < sweptAt) {
+      processedCursor = undefined;
+      processedUids.clear();
+      retainedUidByUser.clear();
+    }
     sweptAt = now();
     for await (const entry of entriesBefore(now() - REORDER_WINDOW_MS)) {
       await processEntry(entry);

@@ -67,13 +67,14 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     expect({ revoked: [...storage.revoked], deleted: [...storage.deleted] }).toEqual(expected);
   };
 
-  test('uids are still revoked after the clock was set back', async () => {
-    const [first, second] = [await newUid(), await newUid()];
+  test('after the clock was set back, uids are still revoked, and the last one is still kept', async () => {
+    const [first, second, third] = [await newUid(), await newUid(), await newUid()];
     aheadMs = 3_600_000;
-    await expectSwept({ revoked: [first], deleted: [] });
-    aheadMs = -3_600_000;
-    await newUid();
     await expectSwept({ revoked: [first, second], deleted: [first] });
+    aheadMs = -3_600_000;
+    await expectSwept({ revoked: [first, second], deleted: [first] });
+    await newUid();
+    await expectSwept({ revoked: [first, second, third], deleted: [first, second] });
   });
 
   test('all left uids are revoked, and all but the last one deleted, however long ago they were left', async () => {
