@@ -18,7 +18,7 @@ const signUpSchema = z.object({ signUp: z.enum(['open', 'closed']) });
 
 /** Whether the folder has had an allow list. Before 0.6.0, only the first `users allow` created one. */
 export function expectsAllowList(folder: string): boolean {
-  return [ALLOWED_USERS_FILE, SIGN_UP_FILE, `${ALLOW_LIST_LOCK}.writer`].some((name) => isPresent(join(folder, name)));
+  return [ALLOWED_USERS_FILE, SIGN_UP_FILE].some((name) => isPresent(join(folder, name)));
 }
 
 /**
@@ -27,7 +27,9 @@ export function expectsAllowList(folder: string): boolean {
  */
 export async function openAccessFiles(folder: string, signUp: SignUpPolicy): Promise<void> {
   const listFile = join(folder, ALLOWED_USERS_FILE);
-  if (expectsAllowList(folder)) await correctMode(listFile);
+  // In an older folder, the commands' lock file suggests a lost list. That matters only if the list is needed.
+  const hasUsedCommands = signUp === 'closed' && isPresent(join(folder, `${ALLOW_LIST_LOCK}.writer`));
+  if (expectsAllowList(folder) || hasUsedCommands) await correctMode(listFile);
   else await writeSecretFile(listFile, JSON.stringify(EMPTY_ALLOW_LIST), { replace: false });
   if (signUp === 'closed') await readAllowedUids(listFile);
   if ((await readSignUpPolicy(folder)) !== signUp)
