@@ -45,7 +45,8 @@ export async function findLostLog(file: string): Promise<string | undefined> {
 export function lockExclusively(database: DatabaseSync): void {
   database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT');
   // In this mode, SQLite would delete the log but leave the index of a crashed process, so the log would seem lost.
-  rmSync(`${database.location()}-shm`, { force: true });
+  const file = database.location();
+  if (file !== null) rmSync(`${file}-shm`, { force: true });
 }
 
 async function hasPendingFrames(indexFile: string): Promise<boolean> {

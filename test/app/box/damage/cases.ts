@@ -33,7 +33,8 @@ const DAMAGES: readonly [name: string, damage: (path: string) => void, appliesTo
   ['empty', (path) => writeFileSync(path, '')],
   ['garbage', (path) => overwrite(path, 0)],
   ['unreadable', (path) => chmodSync(path, 0)],
-  ['garbage after its first page', (path) => overwrite(path, PAGE_BYTES), /\.sqlite(-wal)?$/],
+  // Not for a write-ahead log, where this looks like the unflushed end that any power failure may leave.
+  ['garbage after its first page', (path) => overwrite(path, PAGE_BYTES), /\.sqlite$/],
 ];
 
 export function describeDamage(mode: 'local' | 'external'): void {
@@ -109,7 +110,7 @@ export function describeDamage(mode: 'local' | 'external'): void {
     await resetFolder();
     if (time === 'while running') {
       const started = await startUntilReady();
-      // A result from before the damage must not hide it.
+      // This fills the heartbeat's caches, which must not hide the damage.
       expect(await heartbeat()).toBe(200);
       damage();
       return started;
