@@ -51,7 +51,8 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
       now: () => Date.now() + aheadMs,
     });
     stores.set(key, opened);
-    await withRetries(() => opened.ping());
+    // Not `ping`, which fails on a replica, because it also writes.
+    await withRetries(() => opened.nodesOf(SYNC_SERVICE));
     return opened;
   };
   // The commands of both regions run in the writer's region, here as on two dbwriters.
