@@ -4,8 +4,9 @@
  */
 
 import { execFile, spawn } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { promisify } from 'node:util';
 import { createAccountsClient } from '../../../app/client/client.ts';
@@ -79,7 +80,13 @@ const restored = await shell('picl-idp accounts list');
 restoredServer.kill('SIGTERM');
 await once(restoredServer, 'exit');
 
-// Without a bearer token, the server makes no request to Mozilla.
+// The network has only loopback, so the server needs stored keys to be healthy.
+const keySet = { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).publicKey.export({ format: 'jwk' })] };
+mkdirSync('/tmp/data');
+writeFileSync(
+  '/tmp/data/accounts-keys.json',
+  JSON.stringify({ url: 'https://oauth.accounts.firefox.com/v1/jwks', keySet }),
+);
 const externalAccounts = {
   healthy: (await startServer('--accounts', 'mozilla', '--data', '/tmp/data')).healthy,
   tokens: (await fetch(`${url}/1.0/sync/1.5`)).status,
