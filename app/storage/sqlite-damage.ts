@@ -1,12 +1,13 @@
 /** Detects damage to a SQLite database that SQLite does not report, or reports only to the request that meets it. */
 
 import { rmSync } from 'node:fs';
-import { open, realpath } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import type { DatabaseSync } from 'node:sqlite';
 import { ignoreMissing } from '../platform/file-errors.ts';
 import { StoreUnavailable } from './errors.ts';
 import { observeFailures } from './observe-failures.ts';
 import { isCorruptionError } from './sqlite-errors.ts';
+import { readFileStart } from './sqlite-file-start.ts';
 
 /** @see https://www.sqlite.org/fileformat2.html */
 const DATABASE_MAGIC = Buffer.from('SQLite format 3\0');
@@ -21,7 +22,6 @@ export const DAMAGE_FIX = 'Stop the server, and copy the file back or run `picl-
 /**
  * Checks the headers of a database's files. SQLite would silently ignore a lost write-ahead log, and with it
  * the latest commits.
- * The calling process must not have the database open, because closing a file releases the process's locks on it.
  * @returns the problem and its fix, or undefined if the files look intact
  */
 export async function findFileDamage(file: string): Promise<string | undefined> {
@@ -50,20 +50,13 @@ export function lockExclusively(database: DatabaseSync): void {
 }
 
 async function hasPendingFrames(indexFile: string): Promise<boolean> {
-  const words = await readStart(indexFile, new Uint32Array(LOG_INDEX.words));
+  const words = await readFileStart(indexFile, new Uint32Array(LOG_INDEX.words));
   const [committed = 0, checkpointed = 0] = [words[LOG_INDEX.committedFrames], words[LOG_INDEX.checkpointedFrames]];
   return words[LOG_INDEX.version] === LOG_INDEX_VERSION && committed > checkpointed;
 }
 
 async function startsWith(file: string, magic: Buffer): Promise<boolean> {
-  return magic.equals(await readStart(file, Buffer.alloc(magic.length)));
-}
-
-/** Fills `target` with a file's first bytes, as far as they exist. */
-async function readStart<Target extends Buffer | Uint32Array>(file: string, target: Target): Promise<Target> {
-  await using handle = await open(file, 'r').catch(ignoreMissing);
-  await handle?.read(target, 0, target.byteLength, 0);
-  return target;
+  return magic.equals(await readFileStart(file, Buffer.alloc(magic.length)));
 }
 
 /**
