@@ -58,7 +58,7 @@ async function readSecretFile(path: string): Promise<string> {
   const { mode, size } = stats;
   if (!stats.isDirectory() && !isSecretMode(mode) && !(await isReadOnly(path, mode))) {
     throw new SecretUnavailable(
-      `secret file ${path} has mode ${(mode & 0o777).toString(8)}, allowed: 600 or 400, with group access such as 640 or 440, or read-only 444; run chmod 600 on it`,
+      `secret file ${path} has mode ${(mode & 0o777).toString(8)}, allowed: 600 or 400, with group access such as 640 or 440, or read-only 444; run chmod 600 on it. If that has no effect, as on an SMB share, move it to a local disk`,
     );
   }
   if (size > SECRET_BYTES_MAX)
