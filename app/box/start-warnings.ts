@@ -3,7 +3,7 @@
  * clients.
  */
 
-import { isLoopback, localUrlHost, withoutBrackets } from '../platform/addresses.ts';
+import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/addresses.ts';
 import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
@@ -59,11 +59,6 @@ function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] 
 /** Browsers treat loopback pages as secure contexts, even over plain HTTP. */
 function isInsecureUrl(url: string): boolean {
   return url.startsWith('http:') && !isLoopbackUrl(url);
-}
-
-function isLoopbackUrl(url: string): boolean {
-  const { hostname } = new URL(url);
-  return isLoopback(withoutBrackets(hostname)) || hostname.endsWith('.localhost');
 }
 
 /** Whether the box accepts remote connections but advertises a loopback URL. */

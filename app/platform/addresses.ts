@@ -62,6 +62,12 @@ export function isLoopback(listenHost: string): boolean {
   return LOOPBACK.test(listenHost);
 }
 
+/** Whether only this host can reach the URL. */
+export function isLoopbackUrl(url: string): boolean {
+  const { hostname } = new URL(url);
+  return isLoopback(withoutBrackets(hostname)) || hostname.endsWith('.localhost');
+}
+
 /** Returns the URL host for connecting locally to a server with this listen address, which may be a wildcard. */
 export function localUrlHost(listenHost: string): string {
   const host = new URL(`http://${isIPv6(listenHost) ? `[${listenHost}]` : listenHost}`).hostname;

@@ -1,6 +1,7 @@
 /** The page that explains how to connect a device to this server. It needs no sign-in, and shows no credential. */
 
 import { encodeQR } from 'qr';
+import { isLoopbackUrl } from '../../../platform/addresses.ts';
 import type { PageLanguage } from './texts.ts';
 
 const DESKTOP_PREFERENCE = 'identity.fxaccounts.autoconfig.uri';
@@ -13,6 +14,8 @@ const ENGLISH = {
   qrCode: 'QR code of the URL',
   qrHint: 'Scan it with the camera app to copy the URL. Firefox’s scanner for pairing does not accept it.',
   signOut: 'If Firefox is signed in to another account, sync once more and sign out. Keep the data on the device.',
+  loopback:
+    'Only this computer can reach that URL. For other devices, the operator must give the server a public https URL.',
   desktop: 'Computer',
   desktopSteps: [
     `Open <code>about:config</code>, and set <code>${DESKTOP_PREFERENCE}</code> to the URL. In LibreWolf, also set <code>${ENABLED_PREFERENCE}</code> to <code>true</code>.`,
@@ -36,13 +39,17 @@ const ENGLISH = {
   ],
 };
 
-const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
+export type ConnectTexts = typeof ENGLISH;
+
+const BRAZILIAN_PORTUGUESE: ConnectTexts = {
   intro:
     'O Firefox precisa conhecer este servidor antes de você entrar. Informe esta URL em cada dispositivo, como mostrado abaixo:',
   qrCode: 'Código QR da URL',
   qrHint: 'Leia com o aplicativo da câmera para copiar a URL. O leitor de pareamento do Firefox não o aceita.',
   signOut:
     'Se o Firefox estiver conectado a outra conta, sincronize mais uma vez e saia. Mantenha os dados no dispositivo.',
+  loopback:
+    'Só este computador alcança essa URL. Para outros dispositivos, o operador precisa dar ao servidor uma URL https pública.',
   desktop: 'Computador',
   desktopSteps: [
     `Abra <code>about:config</code> e defina <code>${DESKTOP_PREFERENCE}</code> como a URL. No LibreWolf, defina também <code>${ENABLED_PREFERENCE}</code> como <code>true</code>.`,
@@ -69,17 +76,20 @@ const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
 /** Anyone can request the page, so the code is encoded only once. */
 const qrCodeByUrl = new Map<string, string>();
 
-export function connectInstructions(language: PageLanguage, publicUrl: string): string {
-  const texts = language === 'pt-BR' ? BRAZILIAN_PORTUGUESE : ENGLISH;
-  const qrCode = qrCodeByUrl.get(publicUrl) ?? encodeQR(publicUrl, 'data-url', { border: 4, scale: 5 });
-  qrCodeByUrl.set(publicUrl, qrCode);
-  const desktopSteps = texts.desktopSteps.toSpliced(1, 0, ...(publicUrl.startsWith('http:') ? [texts.allowHttp] : []));
-  return `<p>${texts.intro}</p>
-<p id="server-url" class="secret" translate="no">${publicUrl}</p>
+/** @param changes replaces texts, for a server that needs other settings */
+export function connectInstructions(language: PageLanguage, url: string, changes: Partial<ConnectTexts> = {}): string {
+  const texts = { ...(language === 'pt-BR' ? BRAZILIAN_PORTUGUESE : ENGLISH), ...changes };
+  const needsHttp = url.startsWith('http:') && texts.allowHttp !== '';
+  const desktopSteps = texts.desktopSteps.toSpliced(1, 0, ...(needsHttp ? [texts.allowHttp] : []));
+  const heading = `<p>${texts.intro}</p>\n<p id="server-url" class="secret" translate="no">${url}</p>`;
+  const desktop = `<p class="warning">${texts.signOut}</p>\n${stepList(texts.desktop, desktopSteps)}`;
+  if (isLoopbackUrl(url)) return `${heading}\n<p class="hint">${texts.loopback}</p>\n${desktop}`;
+  const qrCode = qrCodeByUrl.get(url) ?? encodeQR(url, 'data-url', { border: 4, scale: 5 });
+  qrCodeByUrl.set(url, qrCode);
+  return `${heading}
 <img id="qr-code" src="${qrCode}" alt="${texts.qrCode}">
 <p class="hint">${texts.qrHint}</p>
-<p class="warning">${texts.signOut}</p>
-${stepList(texts.desktop, desktopSteps)}
+${desktop}
 ${stepList(texts.android, texts.androidSteps)}
 ${stepList(texts.ios, texts.iosSteps)}`;
 }
