@@ -10,7 +10,6 @@ import { parseArgs } from 'node:util';
 
 // Check the Node version here too, in case this file is run without npm.
 createRequire(import.meta.url)('./node-version.cjs');
-const startedAt = Date.now() - Math.round(performance.now());
 
 /** `EX_CONFIG`, which the box also uses for errors that a restart cannot fix. */
 const EXIT_CONFIG = 78;
@@ -18,15 +17,11 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const args = process.argv.slice(2);
 const database = await provideDatabase();
 const { buildForStart } = await import('./release/start-release.ts');
+const { launchBox } = await import('../app/box/launch.ts');
 const { folder, cache } = buildOrExit();
-// `execve` replaces this process with the box's main process. That frees the build's memory, and signals reach the box
-// directly.
-const nodeArgs = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...args];
-if (database !== undefined && args.length > 0) nodeArgs.push(database.option, database.path);
-process.execve?.(process.execPath, [process.execPath, ...nodeArgs], {
-  ...process.env,
+if (database !== undefined && args.length > 0) args.push(database.option, database.path);
+launchBox(folder, args, {
   ...(database !== undefined && args.length === 0 ? { [database.variable]: database.path } : {}),
-  BOX_STARTED_AT: String(startedAt),
   // All processes share one compile cache, which speeds up later starts.
   NODE_COMPILE_CACHE: join(cache, 'node'),
 });

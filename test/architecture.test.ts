@@ -117,6 +117,11 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'services/syncstorage/store/database.ts',
     // It moves users to a new URL, in the store that the dbwriter will open.
     ...['domain/assignments/account-users.ts', 'services/dbwriter/config.ts'],
+    // It runs the services in its own process.
+    ...['keysigner', 'dbwriter', 'tokenserver', 'syncstorage', 'webhead'].map((name) => `services/${name}/start.ts`),
+    ...['mail/sink/start.ts', 'services/webhead/stretcher/local.ts'],
+    // With external accounts, it serves the connect page.
+    ...['connect', 'pages', 'texts'].map((name) => `services/webhead/pages/${name}.ts`),
   ],
   loadtest: ['platform', 'domain/browserid', 'client', 'domain/oauth/scopes.ts', 'domain/accounts/verifier.ts'],
   'host/boot': ['platform', 'host/log-agent', 'host/maintenance'],

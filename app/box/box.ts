@@ -1,6 +1,6 @@
 /**
- * Starts and supervises the box (the single-host deployment). Each service, also called a role, runs as a child
- * process, and the services communicate over loopback.
+ * Starts and stops the box (the single-host deployment). Its services, also called roles, run in this process or as
+ * its children. Either way, they call each other over loopback.
  */
 
 import { accessSync, constants, readFileSync } from 'node:fs';
@@ -10,34 +10,35 @@ import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { smtpLogin } from '../mail/smtp-login.ts';
-import { type Child, startChild } from '../platform/child.ts';
 import type { Environment } from '../platform/config.ts';
 import { describeFileError } from '../platform/file-errors.ts';
 import { trackNewFiles } from '../platform/file-owner.ts';
-import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import type { LogFields } from '../platform/log-fields.ts';
-import { METRICS_SERVICE_VARIABLE } from '../platform/prometheus.ts';
+import { proxyVariables } from '../platform/proxy-variables.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { openAccessFiles } from './access-files.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
-import { buildCaBundle, futureCertificateWarning, openCertificate } from './certificate.ts';
-import { type BoxConfig, storeKindOf } from './config.ts';
+import { futureCertificateWarning, openCertificate } from './certificate.ts';
+import { type BoxConfig, hasSeparateProcesses, storeKindOf } from './config.ts';
 import { checkData, checkSchemas, readFolderContents, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import { DataFolderInvalid, ensureStorageNodeSecret, openDataFolder, writeOperatorsFile } from './data-folder.ts';
 import { bindFolderToAccounts, signUpPolicyOf } from './external-accounts.ts';
+import { serveHealth } from './health.ts';
 import { httpGet } from './health-checks.ts';
 import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { type MonitoringContext, startHealthServer, startMetricsServer } from './monitoring.ts';
+import { createBoxChecker, type MonitoringContext, startMetricsServer } from './monitoring.ts';
 import { migrateToCurrentUrl } from './move.ts';
 import { optional } from './optional.ts';
 import { loadBoxConfig } from './options.ts';
-import { openOutput, printReady } from './output.ts';
+import { openOutput } from './output.ts';
 import { type BoxPorts, findPorts, type RequestedPort } from './ports.ts';
-import { forkRole, isConfigExitCode } from './role-process.ts';
+import { printReady } from './ready-message.ts';
+import type { RoleRunner, RunnerContext } from './role-runner.ts';
 import { type BoxPlan, planBox, type Role } from './roles.ts';
+import { createShutdown, EXIT_FAILURE, type Shutdown, type Stoppable } from './shutdown.ts';
 import { toStartFailure } from './start-errors.ts';
 import { startWarnings } from './start-warnings.ts';
 import { readHighestUid, readStorageHistory, type StorageHistory } from './storage-history.ts';
@@ -46,7 +47,6 @@ import { startPurging, watchRotations } from './storage-nodes.ts';
 const POLL_INTERVAL_MS = 100;
 /** The startup time, for each kind of database, after which the box logs an error. The box keeps waiting afterwards. */
 const SLOW_START_MS = { sqlite: 60_000, cassandra: 180_000, mysql: 120_000 } as const;
-const EXIT_FAILURE = 1;
 
 /**
  * Runs the box until it receives SIGTERM or SIGINT.
@@ -74,7 +74,7 @@ export async function runBox({
     const { BOX_SMTP_LOGIN_FILE: loginFile } = config;
     // Fail early on a bad login file. Otherwise the dbwriter would crash in a loop.
     if (loginFile !== undefined) await readJsonSecret(`file:${loginFile}`, smtpLogin);
-    checkTemporaryFolder();
+    if (hasSeparateProcesses(config)) checkTemporaryFolder();
     const data = await openDataFolder(config.BOX_DATA_FOLDER);
     // Under sudo, the services create their databases and logs as root. Give those files to the owner of the data
     // folder, so that a later start without sudo can use them.
@@ -126,8 +126,6 @@ export async function runBox({
       () => output.log.error({ readyMsMax: slowStartMs }, 'not ready yet; see the lines above'),
       slowStartMs,
     );
-    const extraCaFile = environment['NODE_EXTRA_CA_CERTS'];
-    const caBundleFile = certificate && (await buildCaBundle(certificate, extraCaFile));
     const authorityFile = certificate?.authorityFile;
     const ca = authorityFile === undefined ? undefined : readFileSync(authorityFile, 'utf8');
     const context = {
@@ -137,7 +135,7 @@ export async function runBox({
       output,
       release,
       certificate,
-      caBundleFile,
+      environment,
       keyring,
       ca,
       isStoragePortTaken,
@@ -148,7 +146,8 @@ export async function runBox({
     for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
     await awaitRoles(plan, context, chownNewFiles);
     clearTimeout(slowStartTimer);
-    printReady({ ...plan, authorityFile }, Date.now() - startedAt);
+    printReady(plan, { config, authorityFile, startedBy, startupMs: Date.now() - startedAt });
+    output.endStartup();
   } catch (error) {
     const failure = toStartFailure(error);
     if (failure === undefined) throw error;
@@ -206,21 +205,19 @@ function requestedPorts(
 interface StartContext extends MonitoringContext {
   readonly ports: Ports;
   readonly release: string;
-  readonly caBundleFile: string | undefined;
+  readonly environment: Environment;
 }
 
-/** Installs the shutdown handlers and starts all processes. The database is ready before its clients start. */
+/** Installs the shutdown handlers and starts all services. The database is ready before its clients start. */
 async function startAll(
   context: StartContext,
 ): Promise<{ plan: BoxPlan; usersByNode: StorageHistory['people'] | undefined }> {
-  const { config, data, ports, output, release, certificate, caBundleFile } = context;
-  const children: Child[] = [];
-  const shutdown = createShutdown(children, async () => {
+  const { config, data, ports, output, release, certificate, environment } = context;
+  const children: Stoppable[] = [];
+  const shutdown = createShutdown(children, output.log, async () => {
     await output.ended();
     data.release();
   });
-  process.on('SIGTERM', () => void shutdown.exit(0));
-  process.on('SIGINT', () => void shutdown.exit(0));
   const cassandra =
     config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, ending: shutdown }) : undefined;
   const mysql =
@@ -230,30 +227,23 @@ async function startAll(
   if (mysql !== undefined) children.push(mysql.child);
   if (config.BOX_ACCOUNTS !== undefined) await openAccessFiles(config.BOX_DATA_FOLDER, signUpPolicyOf(config));
   const highestUid = readHighestUid(data.recordsFile);
-  const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, caBundleFile, highestUid });
+  const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, highestUid });
   await migrateToCurrentUrl({ data, plan, log: output.log });
-  const healthUrl = await startHealthServer(plan, context);
+  const failingChecks = createBoxChecker(plan, context);
+  const healthUrl = plan.externalAccounts === undefined ? await serveHealth(failingChecks) : undefined;
   const collectMetrics = await startMetricsServer(plan, context);
-  // If a shutdown signal arrived during `migrateToCurrentUrl`, start nothing more and wait for the process to exit.
-  if (shutdown.hasBegun()) return new Promise(() => undefined);
-  for (const { name, settings: roleSettings, nodeFlags } of plan.roles) {
-    const settings = {
-      ...roleSettings,
-      ...(name === 'webhead' ? optional('BOX_HEALTH_URL', healthUrl) : {}),
-      ...optional(METRICS_SERVICE_VARIABLE, collectMetrics && name),
-    };
-    const program = join(release, `${name}.js`);
+  const { createRoleRunner } = await loadRoleRunner(config);
+  const runner = createRoleRunner({ plan, release, certificate, output, collectMetrics, shutdown });
+  const commonSettings = { ...proxyVariables(environment), ...optional('BOX_HEALTH_URL', healthUrl) };
+  for (const role of plan.roles) {
+    // If a shutdown signal has arrived, start nothing more and wait for the process to exit.
+    if (shutdown.hasBegun()) return new Promise(() => undefined);
+    children.push(await runner.start({ ...role, settings: { ...commonSettings, ...role.settings } }));
+  }
+  if (plan.externalAccounts !== undefined) {
+    const { startStatusServer } = await import('./status-server.ts');
     children.push(
-      startChild({
-        name,
-        start: () => forkRole({ program, settings, nodeFlags, output: output.follow, onMessage: collectMetrics }),
-        log: output.log,
-        isFatalExit: isConfigExitCode,
-        onFatalExit: () => {
-          output.log.fatal({ process: name }, 'a process rejected its configuration');
-          void shutdown.exit(EXIT_CONFIG);
-        },
-      }),
+      await startStatusServer(plan.externalAccounts, { ...context, failingChecks, sharing: runner.sharing() }),
     );
   }
   if (plan.tokensUrl !== undefined) {
@@ -264,10 +254,15 @@ async function startAll(
   return { plan, usersByNode: mysql?.usersByNode };
 }
 
+/** Loads only one of the two modules, so that a supervisor holds none of the services' code. */
+function loadRoleRunner(config: BoxConfig): Promise<{ createRoleRunner: (context: RunnerContext) => RoleRunner }> {
+  return hasSeparateProcesses(config) ? import('./separate-processes.ts') : import('./one-process.ts');
+}
+
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */
 async function bringUpCassandra(
   { config, data, ports, keyring, output: { log } }: StartContext,
-  { children, ending: shutdown }: { children: Child[]; ending: Shutdown },
+  { children, ending: shutdown }: { children: Stoppable[]; ending: Shutdown },
 ): Promise<CassandraConnection> {
   const fail = (fields: LogFields) => {
     log.fatal({ ...fields, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');
@@ -297,27 +292,6 @@ async function bringUpCassandra(
   return new Promise(() => undefined);
 }
 
-interface Shutdown {
-  hasBegun(): boolean;
-  /** Stops the child processes in reverse start order, then exits. A second call exits immediately. */
-  exit(code: number): Promise<void>;
-}
-
-function createShutdown(children: readonly Child[], release: () => Promise<void>): Shutdown {
-  let hasBegun = false;
-  return {
-    hasBegun: () => hasBegun,
-    exit: async (code) => {
-      if (hasBegun) process.exit(EXIT_FAILURE);
-      hasBegun = true;
-      for (const child of children) child.expectExit();
-      for (const child of [...children].reverse()) await child.stop();
-      await release();
-      process.exit(code);
-    },
-  };
-}
-
 /**
  * Waits for each role in dependency order. A webhead that is polled too early would log errors about its dependencies.
  * @param onServing called after each role is ready and has created its files
@@ -340,7 +314,7 @@ async function awaitRoles(plan: BoxPlan, context: StartContext, onServing: () =>
 
 /** Returns the health check that shows whether a role has started. It ignores what may start after the box. */
 function readinessUrlOf({ name, heartbeatUrl }: Role, { externalAccounts }: BoxPlan): string {
-  // `?self` skips the checks of the whole box, which include a request through the reverse proxy.
+  // `?self` skips the checks of the whole box.
   if (name === 'webhead') return `${heartbeatUrl}?self`;
   // The heartbeat needs the keys of the accounts service.
   if (name === 'tokenserver' && externalAccounts !== undefined) return new URL('__lbheartbeat__', heartbeatUrl).href;

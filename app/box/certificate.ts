@@ -86,22 +86,6 @@ function isUsable(
   }
 }
 
-/**
- * Builds the bundle of additional CAs that the services trust when they call the box's public URL.
- * @param extraCaFile the PEM file in NODE_EXTRA_CA_CERTS. Node itself warns if it is unreadable.
- * @returns the path of the bundle
- */
-export async function buildCaBundle(
-  { authorityFile }: Pick<BoxCertificate, 'authorityFile'>,
-  extraCaFile: string | undefined,
-): Promise<string> {
-  if (!extraCaFile) return authorityFile;
-  const pems = [await readFile(authorityFile, 'utf8'), await readFile(extraCaFile, 'utf8').catch(() => '')];
-  const file = join(dirname(authorityFile), 'trusted.pem');
-  await writeSecretFile(file, pems.join('\n'), { replace: true });
-  return file;
-}
-
 function isValidFor(
   certificate: X509Certificate,
   { host, now }: { readonly host: string; readonly now: number },

@@ -40,6 +40,8 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkStore(value, report);
   checkMysql(value, report);
   checkHttps(value, report);
+  if (value.BOX_PROCESSES !== undefined && value.BOX_SEPARATE_PROCESSES === false)
+    report('BOX_SEPARATE_PROCESSES', 'true when BOX_PROCESSES is set');
   if (value.BOX_ACCOUNTS !== undefined) checkExternalAccounts(value, report);
   else if (value.BOX_SIGN_UP === 'open' && value.BOX_SIGN_UP_ALLOW !== undefined)
     report('BOX_SIGN_UP', 'closed when BOX_SIGN_UP_ALLOW is set');
@@ -99,7 +101,7 @@ function checkProduction(value: BoxConfig, report: ReportIssue): void {
   if (value.BOX_LOADTEST === true) report('BOX_LOADTEST', 'false in production');
   if (url === undefined) report('BOX_PUBLIC_URL', 'is missing; production needs an https URL');
   else if (!url.startsWith('https:')) report('BOX_PUBLIC_URL', 'an https URL in production');
-  for (const name of ['BOX_TOKEN_URL', 'BOX_STORAGE_URL'] as const)
+  for (const name of ['BOX_TOKEN_URL', 'BOX_STORAGE_URL', 'BOX_ACCOUNTS'] as const)
     if (value[name]?.startsWith('http:') === true) report(name, 'an https URL in production');
   if (value.BOX_MAIL === false || value.BOX_ACCOUNTS !== undefined) return;
   if (smtp === undefined && ses === undefined)
@@ -149,6 +151,10 @@ function checkMysql(value: BoxConfig, report: ReportIssue): void {
 
 export function storeKindOf(config: BoxConfig): 'sqlite' | 'cassandra' | 'mysql' {
   return config.BOX_STORE ?? (config.BOX_MYSQL_FILE === undefined ? 'sqlite' : 'mysql');
+}
+
+export function hasSeparateProcesses(config: BoxConfig): boolean {
+  return config.BOX_SEPARATE_PROCESSES ?? config.BOX_PROCESSES !== undefined;
 }
 
 export type BoxConfig = Readonly<z.infer<typeof BOX_SETTINGS>>;

@@ -4,7 +4,6 @@ import { rm, statfs, writeFile } from 'node:fs/promises';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { get as getByTls } from 'node:https';
 import { dirname, join } from 'node:path';
-import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
 import { describeFileError, isFileError } from '../platform/file-errors.ts';
 import { missingKeyId, readKeyring } from '../services/dbwriter/keyring.ts';
@@ -39,7 +38,7 @@ const CHECK_NAME_BY_ROLE: Partial<Record<Role['name'], string>> = {
 };
 
 interface HealthCheckOptions {
-  readonly plan: Pick<BoxPlan, 'roles' | 'publicUrl' | 'tokensUrl' | 'externalAccounts'>;
+  readonly plan: Pick<BoxPlan, 'roles'>;
   readonly data: Pick<DataFolder, 'sqliteFile' | 'secrets' | 'secretsFolder'>;
   /** The database files that the services have open. */
   readonly databases: readonly string[];
@@ -72,9 +71,6 @@ export function createHealthChecks({
   checks.set('databases', () => checkDatabases(databases));
   checks.set('keyring', () => checkKeyring(data.secrets.sealingKeyring, keyring));
   checks.set('secrets', () => checkSecrets(data.secretsFolder));
-  // An external accounts service is not checked, because users sync during its outages.
-  if (plan.tokensUrl !== undefined && plan.externalAccounts === undefined)
-    checks.set('public-url', () => checkPublicUrl(plan.publicUrl, ca));
   return checks;
 }
 
@@ -131,56 +127,20 @@ async function checkKeyring(reference: string, startupKeyring: SealingKeyring): 
     throw new Error(`${reference} no longer has the key ${id} that it had at the start; put the original back`);
 }
 
-/** Fetches the signing keys as the token server does: through the proxy, and trusting the same CAs. */
-async function checkPublicUrl(publicUrl: string, ca: string | undefined): Promise<void> {
-  const url = `${publicUrl}/v1/jwks`;
-  const problem = await httpGet(url, ca).then(
-    ({ statusCode, headers }) =>
-      statusCode === 200 && headers['content-type']?.includes('json') === true
-        ? undefined
-        : `it responded with ${statusCode} and no keys; check that the proxy passes this path to the accounts service`,
-    ({ code = '', message }: NodeJS.ErrnoException) =>
-      /CERT|SIGNATURE/.test(code)
-        ? `its certificate is not trusted (${code}); for a private CA, set NODE_EXTRA_CA_CERTS to its PEM file`
-        : `${code || message}; check that the proxy runs, and that this host reaches it by that name`,
-  );
-  if (problem !== undefined) throw new Error(`the token server cannot fetch ${url}: ${problem}`);
-}
-
 /**
  * Sends a GET request on a new connection. The connection is closed once the headers arrive, so that it cannot delay a
- * service's shutdown.
- * @param ca a PEM certificate to trust in addition to the public CAs and NODE_EXTRA_CA_CERTS
+ * service's shutdown. No outbound proxy is used.
+ * @param ca the only CA to trust, as PEM, or undefined for the public CAs and NODE_EXTRA_CA_CERTS
  */
 export function httpGet(url: string, ca: string | undefined): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = { agent: false, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) };
     const clientRequest: ClientRequest = url.startsWith('https:')
-      ? getByTls(url, { ...options, ...tlsOptions(ca) })
+      ? getByTls(url, { ...options, ca })
       : get(url, options);
     clientRequest.on('error', reject).on('response', (response) => {
       resolve(response);
       response.on('error', () => undefined).destroy();
     });
   });
-}
-
-const secureContextCache = new Map<string | undefined, SecureContext>();
-
-/**
- * Returns TLS options that trust the same CAs as the services. This process's defaults may differ, because the services
- * do not inherit variables such as NODE_USE_SYSTEM_CA. The context is cached, because parsing the public CAs is slow.
- */
-function tlsOptions(ca: string | undefined): {
-  readonly secureContext: SecureContext;
-  readonly rejectUnauthorized: true;
-} {
-  const trustedCas = () => [
-    ...getCACertificates('bundled'),
-    ...getCACertificates('extra'),
-    ...(ca === undefined ? [] : [ca]),
-  ];
-  const secureContext = secureContextCache.get(ca) ?? createSecureContext({ ca: trustedCas() });
-  secureContextCache.set(ca, secureContext);
-  return { secureContext, rejectUnauthorized: true };
 }

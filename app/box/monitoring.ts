@@ -1,20 +1,16 @@
-/** Starts the health and metrics endpoints of a box (the single-host deployment). */
+/** Sets up the health checks and the metrics endpoint of a box (the single-host deployment). */
 
-import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
-import { pathPrefixOf } from '../platform/path-prefix.ts';
 import type { BoxCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
-import { createHealthChecker, serveHealth } from './health.ts';
+import { createHealthChecker } from './health.ts';
 import { createHealthChecks } from './health-checks.ts';
 import { listenHostOf } from './listening.ts';
 import { serveMetrics } from './metrics.ts';
 import type { Output } from './output.ts';
 import type { BoxPorts } from './ports.ts';
+import { publicProbes, watchPublicUrls } from './public-urls.ts';
 import type { BoxPlan } from './roles.ts';
 
 export interface MonitoringContext {
@@ -29,46 +25,20 @@ export interface MonitoringContext {
   readonly isStoragePortTaken: boolean;
 }
 
-/** @returns the URL from which the webhead fetches the results, or undefined if there is no webhead */
-export async function startHealthServer(plan: BoxPlan, context: MonitoringContext): Promise<string | undefined> {
-  const { data, keyring, ca, output, isStoragePortTaken } = context;
+/** @returns a function that resolves to the names of the failing health checks */
+export function createBoxChecker(plan: BoxPlan, context: MonitoringContext): () => Promise<readonly string[]> {
+  const { config, data, keyring, ca, output, isStoragePortTaken } = context;
   const databases = sqliteFiles(plan, context);
   // If another program uses the storage port, a development box treats that program as its storage node. A production
   // box does not, so its users have no storage.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
   const failingChecks = createHealthChecker(checks, { log: output.log, now: () => performance.now() });
-  if (plan.externalAccounts === undefined) return serveHealth(failingChecks);
-  await serveStatus(plan, context, failingChecks);
-  return undefined;
-}
-
-/**
- * Takes the webhead's port, so that proxies and monitors need no other settings with external accounts. Serves the
- * heartbeat, and at the root what `picl-idp firefox --url` needs.
- */
-async function serveStatus(
-  { publicUrl, externalAccounts }: BoxPlan,
-  { config, ports, certificate }: MonitoringContext,
-  failingChecks: () => Promise<readonly string[]>,
-): Promise<void> {
-  const prefix = pathPrefixOf(publicUrl);
-  const listener: RequestListener = async ({ url = '' }, response) => {
-    const send = (status: number, body: unknown) =>
-      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-    const [path = ''] = url.split('?');
-    if (['/', prefix, `${prefix}/`].includes(path)) return send(200, externalAccounts);
-    if (!path.endsWith('/__heartbeat__'))
-      return send(404, { message: 'This server has no accounts: it serves only Sync' });
-    const failing = await failingChecks().catch(() => ['box']);
-    return failing.length === 0 ? send(200, {}) : send(503, { failing });
+  const checkPublicUrls = watchPublicUrls(publicProbes(config, plan), { ca, log: output.log });
+  return () => {
+    void checkPublicUrls();
+    return failingChecks();
   };
-  const tls = certificate && {
-    cert: readFileSync(certificate.certificateFile),
-    key: readFileSync(certificate.keyFile),
-  };
-  const server = tls === undefined ? createServer(listener) : createTlsServer(tls, listener);
-  await once(server.listen(ports.webhead, listenHostOf(config)), 'listening');
 }
 
 /** @returns the listener for the services' reports, or undefined if metrics are off */

@@ -60,15 +60,20 @@ const trimTrailingSlashes = (url: string) => url.replace(/\/+$/, '');
 
 /** The option, help text and schema of each setting, by environment variable. */
 export const BOX_OPTIONS = {
-  BOX_PORT: option('--port <number>', 'port of the accounts service; 0 picks a free one', port, {
-    defaultValue: '9000',
-  }),
+  BOX_PORT: option(
+    '--port <number>',
+    'main port, which serves accounts, tokens and storage; 0 picks a free one',
+    port,
+    {
+      defaultValue: '9000',
+    },
+  ),
   BOX_MAIL_PORT: option('--mail-port <number>', "port of the mail sink's inbox; 0 picks a free one", port, {
     defaultValue: '9001',
   }),
   BOX_TOKEN_PORT: option(
     '--token-port <number>',
-    'port of the token server (default: the next free one)',
+    "the token server's own port (default: the next free one)",
     port.optional(),
   ),
   BOX_LISTEN_HOST: option(
@@ -149,7 +154,7 @@ export const BOX_OPTIONS = {
   ),
   BOX_STORAGE_PORT: option(
     '--storage-port <number>',
-    'port of the built-in storage service (default: 8000; the service is disabled if that port is in use)',
+    'own port of the built-in storage service (default: 8000; the service is disabled if that port is in use)',
     port.optional(),
   ),
   BOX_STORAGE_URL: option(
@@ -240,9 +245,15 @@ export const BOX_OPTIONS = {
     'serve Prometheus metrics at /metrics on this port of the listen address, without a login (default: off)',
     fixedPort.optional(),
   ),
+  BOX_SEPARATE_PROCESSES: option(
+    '--separate-processes',
+    'run each service in a process of its own, which uses more cores and more memory',
+    flag.optional(),
+    { defaultValue: false },
+  ),
   BOX_PROCESSES: option(
     '--processes <number>',
-    'number of webhead processes (default: one per core)',
+    'number of webhead processes; implies --separate-processes (default: one per core)',
     integerFrom(1, 256).optional(),
   ),
 } as const;

@@ -7,6 +7,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { ConfigError, type Environment } from '../platform/config.ts';
 import { redactArguments } from '../platform/redact.ts';
 import { type BoxConfig, readBoxConfig } from './config.ts';
+import { CONTAINER_OPTION, withContainerDefaults } from './container-defaults.ts';
 import { BOX_OPTIONS, type BoxOption } from './option-table.ts';
 
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
@@ -83,6 +84,10 @@ export function optionsTakenByNpm({ parameters, environment }: StartRequest): re
 }
 
 function readRequest({ parameters, environment }: StartRequest, command: string): BoxConfig {
+  if (parameters.includes(CONTAINER_OPTION)) {
+    if (parameters.length === 1) return readBoxConfig(withContainerDefaults(environment));
+    throw new OptionsRefused(`${CONTAINER_OPTION}: takes no other options; set their BOX_* variables instead`);
+  }
   if (usesEnvironmentVariables({ parameters, environment })) return readBoxConfig(environment);
   try {
     return readBoxConfig(readOptions(parameters, command));
@@ -93,10 +98,11 @@ function readRequest({ parameters, environment }: StartRequest, command: string)
 }
 
 /**
- * Whether the configuration comes from environment variables. The variables are ignored if any command-line option is
- * given.
+ * Whether the configuration comes from environment variables. The variables are ignored if any setting is given as
+ * an option.
  */
 export function usesEnvironmentVariables({ parameters, environment }: StartRequest): boolean {
+  if (parameters.includes(CONTAINER_OPTION)) return true;
   return parameters.length === 0 && Object.keys(environment).some((name) => name.startsWith('BOX_'));
 }
 
@@ -115,6 +121,10 @@ function readOptions(parameters: readonly string[], name: string): Environment {
   );
   for (const { option } of OPTIONS) command.addOption(option);
   const parsedOptions = command
+    .option(
+      CONTAINER_OPTION,
+      'read the variables below, of which only BOX_URL is then required; defaults to production on 0.0.0.0, with closed sign-up and no email',
+    )
     .addHelpText('after', VARIABLES_HELP)
     .configureOutput({ outputError: (text, write) => write(redactArguments(text, parameters)) })
     .showHelpAfterError()

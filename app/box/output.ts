@@ -1,7 +1,7 @@
 /**
  * Log and console output of the box (the single-host deployment). Logs go to systemd's logs directory if there is one.
- * Otherwise they go to the data folder and to stderr, pretty-printed on a terminal and as JSON lines elsewhere. Service
- * URLs go to stdout.
+ * Otherwise they go to the data folder and to stderr, pretty-printed on a terminal and as JSON lines elsewhere. A
+ * terminal does not get the routine lines of the start.
  */
 
 import { join } from 'node:path';
@@ -10,8 +10,6 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { createLineSplitter } from '../platform/line-splitter.ts';
 import { createLogger, type Log, logsFolder } from '../platform/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
-import { accountPreferences, tokenServerPreference } from './firefox-preferences.ts';
-import type { BoxPlan } from './roles.ts';
 import { createRotatingLog } from './rotating-log.ts';
 
 /**
@@ -19,9 +17,16 @@ import { createRotatingLog } from './rotating-log.ts';
  * would block the shutdown.
  */
 const FLUSH_TIMEOUT_MS = 1000;
+const INFO_LINE_START = '{"level":30,';
+/** The metrics of each minute, and the lines of webhead workers that start after the first. */
+const ROUTINE_MESSAGE = /"msg":"(figures|listening|a worker is listening)"}$/;
 
 export interface Output {
   readonly log: Log;
+  /** Creates the logger of a service in this process. */
+  createLog(service: string): Log;
+  /** From now on, a terminal also gets informational lines. */
+  endStartup(): void;
   /** Copies a child process's output stream to the log. */
   readonly follow: (stream: Readable) => void;
   /** Resolves when the remaining output of all child processes has been read. */
@@ -30,17 +35,18 @@ export interface Output {
 
 export async function openOutput(dataFolder: string): Promise<Output> {
   const systemdLogsFolder = logsFolder();
-  const print = systemdLogsFolder === undefined ? await openPrinter() : undefined;
+  const printer = systemdLogsFolder === undefined ? await openPrinter() : undefined;
   const append = createRotatingLog({
     folder: systemdLogsFolder ?? join(dataFolder, BOX_LOGS_FOLDER),
     onDropped: (lostLines) => log.error({ lostLines }, 'log lines were dropped because they could not be written'),
   });
   const write = (line: string) => {
-    print?.(line);
+    printer?.print(line);
     append(`${line}\n`);
   };
-  const log = createLogger({ service: 'box', write: (line) => write(line.trimEnd()) });
-  return { log, ...createStreamFollower(write) };
+  const createLog = (service: string) => createLogger({ service, write: (line) => write(line.trimEnd()) });
+  const log = createLog('box');
+  return { log, createLog, endStartup: () => printer?.endStartup(), ...createStreamFollower(write) };
 }
 
 function createStreamFollower(onLine: (line: string) => void): Pick<Output, 'follow' | 'ended'> {
@@ -62,37 +68,13 @@ function createStreamFollower(onLine: (line: string) => void): Pick<Output, 'fol
   };
 }
 
-/** Prints the service URLs. The last line signals that all services are ready. */
-export function printReady(
-  {
-    publicUrl,
-    mailUrl,
-    tokensUrl,
-    storageUrl,
-    externalAccounts,
-    authorityFile,
-  }: Pick<BoxPlan, 'publicUrl' | 'mailUrl' | 'tokensUrl' | 'storageUrl' | 'externalAccounts'> & {
-    readonly authorityFile: string | undefined;
-  },
-  startupMs: number,
-): void {
-  // Without a token server, Firefox has nothing to sync with.
-  if (tokensUrl !== undefined) {
-    const preferences =
-      externalAccounts === undefined ? accountPreferences(publicUrl) : tokenServerPreference(externalAccounts);
-    const assignments = Object.entries(preferences).map((preference) => preference.join('='));
-    process.stdout.write(`firefox ${assignments.join(' ')}\ntokens ${tokensUrl}\n`);
-  }
-  if (storageUrl !== undefined) process.stdout.write(`storage ${storageUrl}\n`);
-  // The Firefox menu path in this message is the same on every operating system.
-  if (authorityFile !== undefined)
-    process.stdout.write(`trust ${authorityFile} (Firefox: Settings, Manage certificates, Authorities, Import)\n`);
-  const urls = [publicUrl, ...(mailUrl === undefined ? [] : [mailUrl])].join(' ');
-  process.stdout.write(`ready ${urls} in ${startupMs} ms\n`);
+interface Printer {
+  print(line: string): void;
+  endStartup(): void;
 }
 
-async function openPrinter(): Promise<(line: string) => void> {
-  if (!process.stderr.isTTY) return (line) => process.stderr.write(`${line}\n`);
+async function openPrinter(): Promise<Printer> {
+  if (!process.stderr.isTTY) return { print: (line) => process.stderr.write(`${line}\n`), endStartup: () => undefined };
   const { default: pinoPretty } = await import('pino-pretty');
   const pretty = pinoPretty.prettyFactory({
     colorize: true,
@@ -101,5 +83,14 @@ async function openPrinter(): Promise<(line: string) => void> {
     singleLine: true,
     translateTime: 'SYS:HH:MM:ss.l',
   });
-  return (line) => process.stderr.write(line.startsWith('{') ? pretty(line) : `${line}\n`);
+  let isStarting = true;
+  return {
+    print: (line) => {
+      const isRoutine = line.startsWith(INFO_LINE_START) && (isStarting || ROUTINE_MESSAGE.test(line));
+      if (!isRoutine) process.stderr.write(line.startsWith('{') ? pretty(line) : `${line}\n`);
+    },
+    endStartup: () => {
+      isStarting = false;
+    },
+  };
 }

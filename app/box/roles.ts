@@ -3,10 +3,10 @@
  * deployment). Only non-default values are set.
  */
 
-import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { localUrlHost } from '../platform/addresses.ts';
 import { DAY_MS } from '../platform/durations.ts';
+import { pathPrefixOf } from '../platform/path-prefix.ts';
 import { MYSQL_DEFAULTS } from '../storage/settings.ts';
 import { type BuiltInStorage, resolveStorageNode, storageListenHost, storageQuotaOf } from './built-in-storage.ts';
 import type { CassandraConnection } from './cassandra/cluster.ts';
@@ -19,6 +19,7 @@ import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';
 import type { BoxPorts } from './ports.ts';
+import { hashingThreads, webheadProcesses } from './sizing.ts';
 
 /** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */
 const STORAGE_USERS_MAX = 100;
@@ -32,7 +33,7 @@ const MYSQL_CALL_TIMEOUT_MS = 2500;
 const MYSQL_WEBHEAD_CONNECTIONS = 80;
 
 /**
- * Node flags for each role. Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a
+ * Node flags for each role that has a process of its own. Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a
  * third more CPU time, so only low-traffic processes use it. The keysigner needs little memory and uses Node's
  * defaults.
  */
@@ -65,6 +66,7 @@ export interface BoxPlan {
   readonly storageNode: string | undefined;
   /** Undefined with local accounts. */
   readonly externalAccounts?: ExternalAccounts | undefined;
+  /** In dependency order. The webhead is last, because its port also serves the token server and storage. */
   readonly roles: readonly Role[];
 }
 
@@ -84,15 +86,13 @@ interface PlanOptions {
   readonly mysql?: MysqlAccess | undefined;
   /** The HTTPS certificate, or undefined for plain HTTP. */
   readonly certificate?: BoxCertificate | undefined;
-  /** Path of the CA bundle, which includes the CA of `certificate`. */
-  readonly caBundleFile?: string | undefined;
   /** The highest uid in the built-in storage service, which restored accounts may not know. @default 0 */
   readonly highestUid?: number;
 }
 
 export function planBox(
   config: BoxConfig,
-  { ports, data, release, ring, mysql, certificate, caBundleFile, highestUid = 0 }: PlanOptions,
+  { ports, data, release, ring, mysql, certificate, highestUid = 0 }: PlanOptions,
 ): BoxPlan {
   const scheme = certificate === undefined ? 'http' : 'https';
   const listenHost = listenHostOf(config);
@@ -124,7 +124,8 @@ export function planBox(
     config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : localUrl('tokenserver', ports.tokenserver));
   const hasStorage = ports.syncstorage !== 0 && node !== undefined;
   const storage = hasStorage ? { node, url: localUrl('syncstorage', ports.syncstorage) } : undefined;
-  const context = { config, ports, data, publicUrl, storage, ring, mysql, certificate, caBundleFile, highestUid };
+  const webheadUrl = localUrl('webhead', ports.webhead) + pathPrefixOf(publicUrl);
+  const context = { config, ports, data, publicUrl, webheadUrl, storage, ring, mysql, certificate, highestUid };
   const tokensUrl = tokenUrl && `${tokenUrl}/1.0/sync/1.5`;
   const { BOX_ACCOUNTS: accounts } = config;
   const externalAccounts = accounts === undefined || tokensUrl === undefined ? undefined : { accounts, tokensUrl };
@@ -140,14 +141,14 @@ export function planBox(
         ? []
         : [defineRole('mail-sink', ports.mailHttp, mailSinkSettings(ports, listenHost), '__lbheartbeat__')]),
       defineRole('keysigner', ports.keysigner, keysignerSettings(context), '__heartbeat__'),
-      defineRole('dbwriter', ports.dbwriter, dbwriterSettings(context), '__heartbeat__'),
-      defineRole('webhead', ports.webhead, webheadSettings(context, { release, tokenUrl }), '__heartbeat__'),
-      ...(tokenUrl === undefined
-        ? []
-        : [defineRole('tokenserver', ports.tokenserver, tokenserverSettings(context, tokenUrl), '__heartbeat__')]),
       ...(storage === undefined
         ? []
         : [defineRole('syncstorage', ports.syncstorage, syncstorageSettings(context, storage), '__heartbeat__')]),
+      defineRole('dbwriter', ports.dbwriter, dbwriterSettings(context), '__heartbeat__'),
+      ...(tokenUrl === undefined
+        ? []
+        : [defineRole('tokenserver', ports.tokenserver, tokenserverSettings(context, tokenUrl), '__heartbeat__')]),
+      defineRole('webhead', ports.webhead, webheadSettings(context, { release, tokenUrl }), '__heartbeat__'),
     ].filter(({ name }) => externalAccounts === undefined || !ACCOUNTS_ROLES.includes(name)),
   };
 }
@@ -161,12 +162,13 @@ interface RoleContext {
   readonly ports: BoxPorts;
   readonly data: DataFolder;
   readonly publicUrl: string;
+  /** The URL at which the other services reach the webhead, without the operator's proxy. */
+  readonly webheadUrl: string;
   /** The built-in storage service, or undefined if it is disabled. */
   readonly storage: BuiltInStorage | undefined;
   readonly ring: CassandraConnection | undefined;
   readonly mysql: MysqlAccess | undefined;
   readonly certificate: BoxCertificate | undefined;
-  readonly caBundleFile: string | undefined;
   readonly highestUid: number;
 }
 
@@ -197,7 +199,7 @@ function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
 }
 
 function dbwriterSettings(context: RoleContext) {
-  const { config, ports, data, publicUrl, storage, ring, mysql, caBundleFile, highestUid } = context;
+  const { config, ports, data, publicUrl, storage, ring, mysql, certificate, highestUid } = context;
   const storageUrl = storage?.url ?? (config.BOX_MANAGED_STORAGE === true ? config.BOX_STORAGE_NODE : undefined);
   return {
     DBWRITER_PORT: ports.dbwriter,
@@ -214,7 +216,7 @@ function dbwriterSettings(context: RoleContext) {
     DBWRITER_OPERATOR_SECRET: data.secrets.operatorToDbwriter,
     ...optional('DBWRITER_STORAGE_NODE', resolveStorageNode(config, ports.syncstorage)),
     ...optional('DBWRITER_STORAGE_URL', storageUrl),
-    ...(storageUrl?.startsWith('https:') === true ? optional('NODE_EXTRA_CA_CERTS', caBundleFile) : {}),
+    ...optional('DBWRITER_STORAGE_AUTHORITY_FILE', storage && certificate?.authorityFile),
     ...optional('DBWRITER_STORAGE_SECRET', storageUrl && data.secrets.dbwriterToSyncstorage),
     ...(highestUid > 0 ? { DBWRITER_MIN_UID: highestUid + 1 } : {}),
     // Limit the number of users, so that open sign-up cannot fill the disk.
@@ -276,8 +278,8 @@ function webheadSettings(
   { release, tokenUrl }: { readonly release: string; readonly tokenUrl: string | undefined },
 ) {
   const { config, ports, data, publicUrl, certificate } = context;
-  const { BOX_PRODUCTION: production, BOX_PROCESSES: processes = availableParallelism() } = config;
-  const { BOX_OAUTH_CLIENTS: clients } = config;
+  const { BOX_PRODUCTION: production, BOX_OAUTH_CLIENTS: clients } = config;
+  const processes = webheadProcesses(config);
   return {
     WEBHEAD_LISTEN_HOST: listenHostOf(config),
     WEBHEAD_PORT: ports.webhead,
@@ -296,7 +298,7 @@ function webheadSettings(
     WEBHEAD_KEYSIGNER_URL: `http://${LOOPBACK}:${ports.keysigner}`,
     WEBHEAD_KEYSIGNER_SECRET: data.secrets.webheadToKeysigner,
     WEBHEAD_CALL_MS_MAX: callTimeoutMs(context),
-    WEBHEAD_STRETCHER_THREADS: availableParallelism(),
+    WEBHEAD_STRETCHER_THREADS: hashingThreads(config),
     ...optional('WEBHEAD_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
     WEBHEAD_CLIENT_ADDRESS_DEPTH: trustedProxyCount(config),
     WEBHEAD_REDIRECT_DOMAIN: production ? new URL(publicUrl).hostname : 'firefox.com',
@@ -305,13 +307,11 @@ function webheadSettings(
 }
 
 function tokenserverSettings(context: RoleContext, tokenUrl: string) {
-  const { config, ports, data, certificate, caBundleFile } = context;
+  const { config, ports, data, certificate } = context;
   return {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
     TOKENSERVER_PORT: ports.tokenserver,
     ...tlsSettings('TOKENSERVER', certificate),
-    // The token server fetches signing keys from the webhead's public URL, so it must trust the box's CA.
-    ...optional('NODE_EXTRA_CA_CERTS', caBundleFile),
     TOKENSERVER_PUBLIC_URL: tokenUrl,
     ...storeSettings('TOKENSERVER', context),
     TOKENSERVER_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
@@ -325,9 +325,14 @@ function tokenserverSettings(context: RoleContext, tokenUrl: string) {
   };
 }
 
-function authenticationSettings({ config, publicUrl }: RoleContext) {
+function authenticationSettings({ config, publicUrl, webheadUrl, certificate }: RoleContext) {
   if (config.BOX_ACCOUNTS === undefined)
-    return { TOKENSERVER_ACCOUNTS_URL: publicUrl, TOKENSERVER_OAUTH_URL: publicUrl };
+    return {
+      TOKENSERVER_ACCOUNTS_URL: publicUrl,
+      TOKENSERVER_OAUTH_URL: publicUrl,
+      TOKENSERVER_KEYS_URL: webheadUrl,
+      ...optional('TOKENSERVER_AUTHORITY_FILE', certificate?.authorityFile),
+    };
   const { apiUrl, oauthUrl, issuer } = accountsServiceOf(config.BOX_ACCOUNTS);
   return {
     TOKENSERVER_ACCOUNTS_URL: apiUrl,

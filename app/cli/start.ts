@@ -1,12 +1,10 @@
 /** `picl-idp start`: the equivalent of `npm start`, usable from any folder. */
 
 import { Command } from 'commander';
+import { launchBox } from '../box/launch.ts';
 
-/**
- * The module to run. A source checkout uses `cli/start.ts`, which builds a release bundle first. A bundle runs its
- * server, `box.js`, directly. Both modules read `process.argv`.
- */
-const PROGRAM = import.meta.url.endsWith('.ts') ? '../../cli/start.ts' : './box.js';
+/** In a source checkout, this module builds a release first. It reads `process.argv`. */
+const CHECKOUT_PROGRAM = '../../cli/start.ts';
 
 export function startCommand(): Command {
   return new Command('start')
@@ -15,8 +13,9 @@ export function startCommand(): Command {
     .allowUnknownOption()
     .allowExcessArguments()
     .action(async (_options: object, { args }: Command) => {
-      process.argv.splice(2, process.argv.length, ...args);
       process.env['BOX_STARTED_BY'] = 'picl-idp start';
-      await import(new URL(PROGRAM, import.meta.url).href);
+      if (!import.meta.url.endsWith('.ts')) return launchBox(import.meta.dirname, args);
+      process.argv.splice(2, process.argv.length, ...args);
+      await import(new URL(CHECKOUT_PROGRAM, import.meta.url).href);
     });
 }

@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process';
 import type { Log } from './log.ts';
 import type { LogFields } from './log-fields.ts';
-import { processMetrics } from './metrics.ts';
+import { metricsOf } from './metrics.ts';
 import { createRestartBackoff } from './restart-backoff.ts';
 
 /** The default time between SIGTERM and SIGKILL, slightly more than the 30 s that a service may take to shut down. */
@@ -44,7 +44,7 @@ export function startChild(options: ChildOptions): Child {
     const scheduleRestart = (fields: LogFields, message: string) => {
       if (stopping) return;
       const restartMs = backoff(Date.now() - startedAt);
-      processMetrics.count(`restarts.${name}`);
+      metricsOf(log).count(`restarts.${name}`);
       log.warn({ process: name, ...fields, restartMs }, message);
       setTimeout(launch, restartMs);
     };

@@ -1,16 +1,19 @@
 /** The Fastify server that all services use, with size limits, timeouts and health check routes. */
 
 import { readFileSync } from 'node:fs';
-import { createServer as createPlainServer, type Server, type ServerResponse } from 'node:http';
+import { createServer as createPlainServer, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { cachedCall } from './bounded-calls.ts';
 import { prepareDraining } from './draining.ts';
 import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
-import { METRICS_SERVICE_VARIABLE, reportRequests } from './prometheus.ts';
+import type { Log } from './log.ts';
+import { metricsOf } from './metrics.ts';
+import { reportRequests } from './prometheus.ts';
 import { assignRequestIds } from './request-id.ts';
 import { measureRequests } from './request-metrics.ts';
+import { type PortSharing, sharePort } from './shared-port.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
 
 /**
@@ -29,6 +32,8 @@ const PARAMETER_CHARACTERS_MAX = 512;
 const HEARTBEAT_TIMEOUT_MS = 5000;
 
 export interface HttpServerOptions {
+  /** The logger of the service whose metrics count the requests. @default - they are not counted */
+  readonly log?: Log;
   readonly bodyBytesMax: number;
   /** Timeout for receiving a complete request. @default 30 s */
   readonly requestTimeoutMs?: number;
@@ -40,16 +45,20 @@ export interface HttpServerOptions {
   readonly malformedResponse?: { readonly headers: () => Record<string, string>; readonly body: string };
   /** Handles a request whose path cannot be decoded. No route or hook runs for such a request. */
   readonly onUnroutable?: (error: Error, request: FastifyRequest, reply: FastifyReply) => void;
+  /** Makes this server the main port of a box, which also serves the token server and the storage service. */
+  readonly sharing?: PortSharing | undefined;
 }
 
 /** Creates a server without routes. The caller handles route errors with `setErrorHandler`. */
 export function createHttpServer({
+  log,
   bodyBytesMax,
   requestTimeoutMs = REQUEST_TIMEOUT_MS,
   drainMs,
   tls,
   malformedResponse,
   onUnroutable,
+  sharing,
 }: HttpServerOptions): FastifyInstance {
   const limits = {
     keepAliveTimeout: KEEP_ALIVE_MS,
@@ -58,7 +67,7 @@ export function createHttpServer({
     connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
     maxHeaderSize: HEADER_BYTES_MAX,
   };
-  const app = fastify({
+  const app: FastifyInstance = fastify({
     // Fastify's logger would log URLs, which can contain secret codes.
     logger: false,
     bodyLimit: bodyBytesMax,
@@ -67,20 +76,21 @@ export function createHttpServer({
     routerOptions: { maxParamLength: PARAMETER_CHARACTERS_MAX },
     ...(onUnroutable === undefined ? {} : { frameworkErrors: onUnroutable }),
     clientErrorHandler: (error, socket) => respondToMalformed(error, socket, malformedResponse),
-    serverFactory: (handler) => {
-      const listener = handler as (request: unknown, response: ServerResponse) => void;
-      if (tls === undefined) return createPlainServer(limits, listener);
-      const certificate = { cert: readFileSync(tls.certificateFile), key: readFileSync(tls.keyFile) };
-      return createTlsServer({ ...limits, ...certificate }, listener) as unknown as Server;
+    serverFactory: (listener) => {
+      const certificate = tls && { cert: readFileSync(tls.certificateFile), key: readFileSync(tls.keyFile) };
+      const server: Server = certificate ? createTlsServer({ ...limits, ...certificate }) : createPlainServer(limits);
+      if (sharing === undefined) return server.on('request', listener);
+      return sharePort(server, { ...sharing, listener, isDraining: () => app.isDraining() });
     },
   });
   app.addContentTypeParser('application/json', { parseAs: 'string' }, async (_request: FastifyRequest, body: string) =>
     parseJsonBody(body),
   );
   assignRequestIds(app);
-  measureRequests(app);
-  const metricsService = process.env[METRICS_SERVICE_VARIABLE];
-  if (metricsService !== undefined) reportRequests(app, metricsService);
+  if (log !== undefined) {
+    measureRequests(app, metricsOf(log));
+    reportRequests(app, log);
+  }
   prepareDraining(app, { drainMs });
   return app;
 }

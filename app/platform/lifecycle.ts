@@ -2,21 +2,32 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { FastifyInstance } from 'fastify';
 import { ConfigError, type Environment } from './config.ts';
 import { createLogger, type Log } from './log.ts';
 import { summarizeSuppressedLines } from './log-limit.ts';
 import { logMetrics } from './metrics.ts';
+import { enableRequestReports, METRICS_SERVICE_VARIABLE, sendReport } from './prometheus.ts';
 
 /** Matches the load balancers' deregistration delay. Unfinished work is aborted after this time. */
-const SHUTDOWN_TIMEOUT_MS = 30_000;
+export const SHUTDOWN_TIMEOUT_MS = 30_000;
 /** Exit code for invalid configuration, which a restart cannot fix. `EX_CONFIG` in sysexits.h. */
 export const EXIT_CONFIG = 78;
 
 export interface RunningService {
+  /** The listening ports by protocol, which are reported to a parent process. */
+  readonly ports?: Readonly<Record<string, number>>;
   stop(): Promise<void>;
 }
 
+export interface HttpService extends RunningService {
+  /** Can also serve requests that have arrived on another port. */
+  readonly app: FastifyInstance;
+}
+
+/** All that a service takes from its process, which it may share with other services. */
 export interface ServiceContext {
+  /** The service's own logger. Its metrics and log limits belong to this object. */
   readonly log: Log;
   readonly environment: Environment;
 }
@@ -47,7 +58,11 @@ export async function runService({
   process.on('unhandledRejection', fail);
   try {
     reportRestart(name, log);
-    stopOnSignals(await start({ log, environment: process.env }), log);
+    const metricsService = process.env[METRICS_SERVICE_VARIABLE];
+    if (metricsService !== undefined) enableRequestReports(log, { service: metricsService, send: sendReport });
+    const service = await start({ log, environment: process.env });
+    stopOnSignals(service, log);
+    if (service.ports !== undefined) logListening(service.ports);
   } catch (error) {
     fail(error);
   }

@@ -67,11 +67,17 @@ export function createMetrics(): Metrics {
   };
 }
 
-/** The process-wide metrics registry. */
-export const processMetrics = createMetrics();
+const metricsByLog = new WeakMap<Log, Metrics>();
+
+/** Returns the metrics of the service that owns the logger. Services that share a process keep theirs apart. */
+export function metricsOf(log: Log): Metrics {
+  const metrics = metricsByLog.get(log) ?? createMetrics();
+  metricsByLog.set(log, metrics);
+  return metrics;
+}
 
 /** Logs the metrics once a minute. @returns a function that flushes them and stops the timer */
-export function logMetrics(log: Log, registry = processMetrics, everyMs = LOG_INTERVAL_MS): () => void {
+export function logMetrics(log: Log, registry = metricsOf(log), everyMs = LOG_INTERVAL_MS): () => void {
   const flush = () => {
     const snapshot = registry.take();
     if (Object.keys(snapshot).length > 0) log.info({ figures: snapshot }, 'figures');

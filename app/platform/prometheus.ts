@@ -1,9 +1,10 @@
 /**
- * Prometheus request metrics of a box (the single-host deployment). Each service process sends its increments to the
- * supervisor over IPC. The supervisor holds the totals, so they survive a service's restart.
+ * Prometheus request metrics of a box (the single-host deployment). Each service sends its increments to the box,
+ * over IPC if it has a process of its own. The box holds the totals, so they survive a service's restart.
  */
 
 import type { FastifyInstance, onResponseHookHandler } from 'fastify';
+import type { Log } from './log.ts';
 import { HEALTH_CHECK_PATH } from './request-metrics.ts';
 
 /** The supervisor sets this variable to the service's name if metrics are enabled. */
@@ -30,8 +31,24 @@ export function sendReport(report: MetricsReport): void {
   process.send?.(report, undefined, undefined, () => undefined);
 }
 
-/** Measures the routes that are added after this call. Labels never contain client input. */
-export function reportRequests(app: FastifyInstance, service: string): void {
+interface Reporter {
+  /** The value of the `service` label. */
+  readonly service: string;
+  readonly send: (report: MetricsReport) => void;
+}
+
+const reportersByLog = new WeakMap<Log, Reporter>();
+
+/** Turns on the reports of the service that owns the logger. Call it before the service starts. */
+export function enableRequestReports(log: Log, reporter: Reporter): void {
+  reportersByLog.set(log, reporter);
+}
+
+/** Measures the routes that are added after this call, if reports are on. Labels never contain client input. */
+export function reportRequests(app: FastifyInstance, log: Log): void {
+  const reporter = reportersByLog.get(log);
+  if (reporter === undefined) return;
+  const { service, send } = reporter;
   /** The responses since the last report, by their route's labels. */
   const pending = new Map<string, { readonly status: number; readonly seconds: number }[]>();
   const createHook = (method: string, route: string): onResponseHookHandler => {
@@ -53,7 +70,7 @@ export function reportRequests(app: FastifyInstance, service: string): void {
       ),
     ]);
     pending.clear();
-    if (increments.length > 0) sendReport({ increments });
+    if (increments.length > 0) send({ increments });
   };
 
   const unmatched = createHook('', 'unmatched');

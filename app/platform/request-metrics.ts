@@ -1,7 +1,7 @@
 /** Records request count and latency metrics per route. */
 
 import type { FastifyInstance, FastifyReply, onResponseHookHandler } from 'fastify';
-import { type Metrics, processMetrics } from './metrics.ts';
+import type { Metrics } from './metrics.ts';
 
 /** Health checks are excluded, because load balancers poll them every few seconds. */
 export const HEALTH_CHECK_PATH = /\/__\w+__$/;
@@ -11,7 +11,7 @@ export const HEALTH_CHECK_PATH = /\/__\w+__$/;
  * such as `requests.5xx`. Unknown paths count only toward the totals, because clients control them. Call this before
  * adding routes.
  */
-export function measureRequests(app: FastifyInstance, registry: Metrics = processMetrics): void {
+export function measureRequests(app: FastifyInstance, registry: Metrics): void {
   const totalNames = namesByStatusClass('requests');
   app.addHook('onResponse', ({ is404 }, { statusCode }, done) => {
     if (is404) registry.count(nameForStatus(totalNames, statusCode));

@@ -88,7 +88,7 @@ export async function startAccountsService(options: AccountsServiceOptions = {})
     reader: fixture.reader,
     writer: fixture.writer,
     keysigner: signer.client,
-    stretcher: { stretch: hashCheaply, close: async () => undefined },
+    stretcher: { stretch: hashCheaply, isUp: async () => true, close: async () => undefined },
     limiter: createLimiter({ writer: fixture.writer, enabled: limits, exempt, now, log: SILENT }),
     push: {
       ping: (devices) => void pushed.push({ devices }),

@@ -34,7 +34,7 @@ export function createHttpSink({
   log: Log;
   styleHash: string;
 }): FastifyInstance {
-  const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs: 0 });
+  const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs: 0 });
   const policy = CSP_TEMPLATE.replace('STYLE', styleHash);
   app.addHook('onRequest', async (_request, reply) => {
     reply.headers({

@@ -1,38 +1,6 @@
-/** Entry point of the mail sink, which captures all email in environments that must not send any. */
+/** Entry point of the mail sink as a process of its own. */
 
-import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { listeningPort } from '../../platform/http-server.ts';
-import { logListening, runService } from '../../platform/lifecycle.ts';
-import { readMailSinkConfig } from './config.ts';
-import { createHttpSink, SINK_STYLE } from './http.ts';
-import { createMailboxes } from './mailboxes.ts';
-import { createSmtpSink } from './smtp.ts';
+import { runService } from '../../platform/lifecycle.ts';
+import { startMailSink } from './start.ts';
 
-await runService({
-  name: 'mail-sink',
-  logLevel: process.env['MAIL_SINK_LOG_LEVEL'],
-  start: async ({ log, environment }) => {
-    const config = readMailSinkConfig(environment);
-    const mailboxes = createMailboxes(Date.now);
-    const smtp = createSmtpSink({ mailboxes, log });
-    const http = createHttpSink({
-      mailboxes,
-      log,
-      styleHash: createHash('sha256').update(SINK_STYLE).digest('base64'),
-    });
-    smtp.listen(config.MAIL_SINK_SMTP_PORT, config.MAIL_SINK_LISTEN_HOST);
-    await once(smtp.server, 'listening');
-    const { MAIL_SINK_HTTP_LISTEN_HOST: httpHost = config.MAIL_SINK_LISTEN_HOST } = config;
-    await http.listen({ host: httpHost, port: config.MAIL_SINK_HTTP_PORT });
-    const address = smtp.server.address();
-    const smtpPort = typeof address === 'object' && address !== null ? address.port : 0;
-    logListening({ http: listeningPort(http), smtp: smtpPort });
-    log.info({ httpPort: listeningPort(http), smtpPort }, 'listening');
-    return {
-      stop: async () => {
-        await Promise.all([http.drainAndClose(), new Promise<void>((resolve) => smtp.close(() => resolve()))]);
-      },
-    };
-  },
-});
+await runService({ name: 'mail-sink', logLevel: process.env['MAIL_SINK_LOG_LEVEL'], start: startMailSink });

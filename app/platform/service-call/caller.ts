@@ -11,7 +11,7 @@ import { writeHawkHeader } from '../hawk/header.ts';
 import { hawkMac, hawkPayloadHash, portOf } from '../hawk/mac.ts';
 import { parseBoundedJson } from '../json-depth.ts';
 import type { Log } from '../log.ts';
-import { processMetrics } from '../metrics.ts';
+import { metricsOf } from '../metrics.ts';
 import { currentRequestId, REQUEST_ID_HEADER } from '../request-id.ts';
 import type { PairSecrets } from '../secrets.ts';
 
@@ -71,7 +71,7 @@ interface ServiceCallerOptions {
   readonly contact?: { readonly host: string; readonly port?: number } | undefined;
   /** The default of a call's `idempotent` option. @default false */
   readonly idempotent?: boolean;
-  /** Logs when one of the service's IP addresses becomes unhealthy or recovers. */
+  /** Gets the metrics, and a line when one of the service's IP addresses becomes unhealthy or recovers. */
   readonly log?: Log;
   /** @default the system's resolver */
   readonly resolve?: FailoverPoolOptions['resolve'];
@@ -96,6 +96,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
   // A random prefix plus a counter gives unique nonces without generating randomness for each call.
   const noncePrefix = randomBytes(NONCE_BYTES).toString('base64url');
   let nonceCounter = 0;
+  const metrics = log && metricsOf(log);
   const pool = createFailoverPool({
     url,
     connections: connectionsMax,
@@ -106,16 +107,16 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
     ca: authorityFile === undefined ? undefined : [readFileSync(authorityFile, 'utf8'), ...getCACertificates('extra')],
     responseBytesMax: RESPONSE_BYTES_MAX,
     ...(resolve === undefined ? {} : { resolve }),
-    onRetry: () => processMetrics.count('calls.retried'),
+    onRetry: () => metrics?.count('calls.retried'),
     onAddressEvent: ({ address, state, error }) => {
-      processMetrics.count(`calls.addresses.${state}`);
+      metrics?.count(`calls.addresses.${state}`);
       const reason = `${address} of ${target.host}`;
       if (state === 'dropped') log?.warn({ reason, err: error }, 'dropped an address of a service');
       else log?.info({ reason }, 'restored an address of a service');
     },
   });
   let pendingCalls = 0;
-  const removeGauge = processMetrics.gauge(`calls.${target.host}`, () => pendingCalls);
+  const removeGauge = metrics?.gauge(`calls.${target.host}`, () => pendingCalls);
 
   const sign = (method: string, resource: string, body: string | undefined) => {
     const hash = hawkPayloadHash(body === undefined ? '' : CONTENT_TYPE, body ?? '');
@@ -164,7 +165,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
     call: (path, body, options) => send('POST', path, { ...options, body: JSON.stringify(body) }),
     get: (path) => send('GET', path, { idempotent: true }),
     close: () => {
-      removeGauge();
+      removeGauge?.();
       return pool.close();
     },
   };

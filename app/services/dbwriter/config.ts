@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { allowlist } from '../../domain/accounts/sign-up-policy.ts';
 import { isLoopback } from '../../platform/addresses.ts';
 import {
+  absolutePath,
   addressRanges,
   checkTlsFiles,
   createIssueReporter,
@@ -51,6 +52,9 @@ export const DBWRITER_SETTINGS = z
       .optional()
       .describe('URL at which our storage service takes calls from dbwriters; unset for other storage servers'),
     DBWRITER_STORAGE_SECRET: secretReference.optional().describe('secret shared with our storage service'),
+    DBWRITER_STORAGE_AUTHORITY_FILE: absolutePath
+      .optional()
+      .describe("PEM file of our storage service's CA, if it is not a public CA"),
     DBWRITER_MIN_UID: integerFrom(1, Number.MAX_SAFE_INTEGER)
       .default(1)
       .describe('lowest Sync uid to assign; a box sets it above the uids in its own storage service'),

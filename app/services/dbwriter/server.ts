@@ -8,7 +8,7 @@ import { logConnectionFailures } from '../../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
-import { processMetrics } from '../../platform/metrics.ts';
+import { metricsOf } from '../../platform/metrics.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
@@ -79,7 +79,7 @@ interface CommandRoute {
 /** Creates the server. The caller starts and closes it. */
 export function createDbwriterServer(options: DbwriterServerOptions): FastifyInstance {
   const { log, callers, url, ping, role, writesMax, hashKey, now, tls, drainMs } = options;
-  const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
+  const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
   const verifier = createServiceCallVerifier(app, {
     url,
     callers: Object.fromEntries(Object.entries(callers).map(([name, { secrets }]) => [name, secrets])),
@@ -101,7 +101,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
     });
 
   let writesInFlight = 0;
-  processMetrics.gauge('commands.inFlight', () => writesInFlight);
+  metricsOf(log).gauge('commands.inFlight', () => writesInFlight);
   app.post<CommandRoute>('/v1/commands/:name', async (request, reply) => {
     const callerName = verifier.verify(request);
     const caller = callers[callerName];
@@ -122,7 +122,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
       const audit = extractAuditFields(input.data as object, hashKey);
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
-      processMetrics.measure(`commands.${name}`, ms);
+      metricsOf(log).measure(`commands.${name}`, ms);
       const isLimited = callerName === 'webhead' && isRepeatableByAnyone(input.data as object, outcome.outcome);
       const target = isLimited
         ? limitedLog(log, audit.uid ?? audit.client, `command: ${name} ${outcome.outcome}`)

@@ -1,5 +1,6 @@
 /** The dbwriter's connection to the Sync storage service. The client is loaded on first use to save memory. */
 
+import type { Log } from '../../platform/log.ts';
 import { readPairSecrets } from '../../platform/secrets.ts';
 import type { ServiceCaller } from '../../platform/service-call/caller.ts';
 import type { StorageClient } from '../syncstorage/client.ts';
@@ -15,21 +16,23 @@ export interface StorageConnection {
   close(): Promise<void>;
 }
 
-/** @param secret reference to the secret that dbwriters share with the storage service */
-export function openStorageClient({
-  url,
-  secret,
-}: {
+interface StorageClientOptions {
   readonly url: string;
+  /** Reference to the secret that dbwriters share with the storage service. */
   readonly secret: string;
-}): StorageConnection {
+  /** PEM file of the storage service's CA, if it is not a public CA. */
+  readonly authorityFile?: string | undefined;
+  readonly log: Log;
+}
+
+export function openStorageClient({ url, secret, authorityFile, log }: StorageClientOptions): StorageConnection {
   let opening: Promise<{ readonly client: StorageClient; readonly caller: ServiceCaller }> | undefined;
   const open = async () => {
     const secrets = await readPairSecrets(secret);
     const { createServiceCaller } = await import('../../platform/service-call/caller.ts');
     const { createStorageClient } = await import('../syncstorage/client.ts');
     const limits = { connectionsMax: CONNECTIONS_MAX, callsMax: CALLS_MAX, timeoutMs: CALL_TIMEOUT_MS };
-    const caller = createServiceCaller({ url, secrets, ...limits });
+    const caller = createServiceCaller({ url, secrets, authorityFile, log, ...limits });
     return { client: createStorageClient(caller), caller };
   };
   return {

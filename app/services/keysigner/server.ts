@@ -35,7 +35,7 @@ export interface KeysignerServerOptions extends SignerOptions {
 
 export function createKeysignerServer(options: KeysignerServerOptions): FastifyInstance {
   const { log, keys, tokenKeys, url, webheadSecrets, now, tls, drainMs } = options;
-  const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
+  const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
   const verifier = createServiceCallVerifier(app, { url, callers: { webhead: webheadSecrets }, now });
   registerProbes(app, {
     version: readReleaseVersion(),

@@ -3,7 +3,7 @@
  * S3 and CloudWatch.
  */
 
-import { logListening, runService } from '../../platform/lifecycle.ts';
+import { runService } from '../../platform/lifecycle.ts';
 import { readLogRouterConfig } from './config.ts';
 import { listenForLines } from './line-server.ts';
 import { openQueue } from './queue/open-queue.ts';
@@ -29,9 +29,9 @@ await runService({
       append: queue.append,
       log,
     });
-    logListening({ relp: server.port });
     log.info({ port: server.port }, 'listening');
     return {
+      ports: { relp: server.port },
       stop: async () => {
         await server.close();
         await stopSenders();

@@ -39,8 +39,6 @@ export const INTERNAL_LIMITS = {
    */
   bytes: 16 * MIB,
   userBytes: 6 * MIB,
-  /** The socket inactivity timeout during a request. */
-  stalledMs: 60_000,
   /** Collections per user. Firefox uses 13. */
   userCollections: 100,
   /** Uncommitted batches per user. An interrupted sync leaves a batch behind for two hours. */

@@ -1,17 +1,18 @@
 /** The HTTP server of the storage service. */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { limitConnections } from '../../platform/connection-limit.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
+import { UPLOAD_TIMEOUT_MS } from '../../platform/shared-port.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { createConflicts } from './conflicts.ts';
-import { limitConnections } from './connections.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
-import { LIMITS } from './limits.ts';
+import { INTERNAL_LIMITS, LIMITS } from './limits.ts';
 import type { Caller, RecordStore } from './ports.ts';
 import { createBodyThrottle } from './requests/body.ts';
 import { LAST_MODIFIED, TIMESTAMP } from './responses.ts';
@@ -26,11 +27,6 @@ const RETRY_AFTER_SECONDS = 10;
  * proxy has rewritten the path. The service then responds with 503 instead of 404.
  */
 const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
-/**
- * The request timeout. It must allow a 2.5 MB upload over a slow connection, because the client would otherwise retry
- * that upload forever.
- */
-const REQUEST_TIMEOUT_MS = 120_000;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
 
@@ -59,8 +55,9 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const report = createFailureLog(log);
   const app = createHttpServer({
+    log,
     bodyBytesMax: CALL_BYTES_MAX,
-    requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    requestTimeoutMs: UPLOAD_TIMEOUT_MS,
     drainMs,
     tls,
     onUnroutable: (_error, _request, reply) => {
@@ -69,7 +66,8 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     },
     malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: '0' },
   });
-  const connections = limitConnections(app.server, (reason) => report({ reason }), options.connectionsMax);
+  const { connectionsMax = INTERNAL_LIMITS.connections } = options;
+  const connections = limitConnections(app.server, (reason) => report({ reason }), connectionsMax);
   const throttleBody = createBodyThrottle(collectGarbageIfNeeded);
   app.server.on('connection', collectGarbageIfNeeded);
   app.server.on('clientError', ({ code }: NodeJS.ErrnoException) => {

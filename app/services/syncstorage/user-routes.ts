@@ -5,11 +5,10 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { type Connections, STALLED_MS } from '../../platform/connection-limit.ts';
 import { rootAndPrefix } from '../../platform/path-prefix.ts';
-import type { Connections } from './connections.ts';
 import { badRequest, StorageRefused, unavailable } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
-import { INTERNAL_LIMITS } from './limits.ts';
 import type { Caller, Task } from './ports.ts';
 import { readBody } from './requests/body.ts';
 import { infoRoutes } from './routes/info.ts';
@@ -136,7 +135,7 @@ function createRequestHandler({
     response.on('timeout', () => {
       if (user.slot?.isWaiting() !== true) return;
       if (!response.headersSent) response.setHeader('connection', 'close');
-      abort(reply, unavailable(`the client sent or read nothing for ${INTERNAL_LIMITS.stalledMs / 1000} s`));
+      abort(reply, unavailable(`the client sent or read nothing for ${STALLED_MS / 1000} s`));
     });
     return ended;
   };

@@ -57,6 +57,11 @@ export const TOKENSERVER_SETTINGS = z
     TOKENSERVER_ACCOUNTS_URL: httpUrl.describe(
       'URL of the accounts service, which authenticates the users and publishes its keys there',
     ),
+    TOKENSERVER_KEYS_URL: httpUrl
+      .optional()
+      .describe(
+        'internal URL of the accounts service, for fetching its BrowserID and OAuth keys without its public URL or an outbound proxy',
+      ),
     TOKENSERVER_OTHER_ISSUERS: issuerUrls
       .optional()
       .describe('additional BrowserID issuers, trusted for users of any domain'),

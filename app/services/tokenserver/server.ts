@@ -46,6 +46,7 @@ export interface TokenServerOptions extends HeaderOptions {
 export function createTokenServer(options: TokenServerOptions): FastifyInstance {
   const { log, discovery, development, drainMs, publicUrl = 'https://localhost', tls } = options;
   const app = createHttpServer({
+    log,
     bodyBytesMax: BODY_BYTES_MAX,
     drainMs,
     tls,

@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { jwtVerify } from 'jose';
+import type { Dispatcher } from 'undici';
 import * as z from 'zod';
 import { rootAndPrefix } from '../../platform/path-prefix.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
@@ -22,6 +23,8 @@ const eventToken = z.object({
 
 interface WebHookOptions {
   readonly oauthUrl: string;
+  /** Fetches the keys. */
+  readonly agent?: Dispatcher;
   /** This service's public URL. */
   readonly publicUrl: string;
   /** The URL of the accounts service, which is the issuer of its signed events. */
@@ -38,7 +41,7 @@ interface WebHookOptions {
  */
 export function registerWebHook(app: FastifyInstance, options: WebHookOptions): void {
   const { oauthUrl, publicUrl, issuer, audience, usersHost, writer } = options;
-  const keys = createPublishedKeys(oauthUrl).getKey;
+  const keys = createPublishedKeys(oauthUrl, undefined, options.agent).getKey;
   const verifyOptions = { algorithms: ['RS256'], audience, issuer: [issuer, `${issuer}/`] };
   const verifyEventToken = async (authorization: string) => {
     const [, token = ''] = /^bearer\s+(\S+)$/i.exec(authorization) ?? [];

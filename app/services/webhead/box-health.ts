@@ -1,19 +1,22 @@
 /**
  * Extends `/__heartbeat__` on a box (the single-host deployment) to cover the other services and the data directory, so
- * that an operator needs to monitor only one URL. The results come from the box's supervisor process.
+ * that an operator needs to monitor only one URL. The results come from the box.
  */
 
-import { connect } from 'node:net';
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { json } from 'node:stream/consumers';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { cachedCall } from '../../platform/bounded-calls.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
 import { errorBody } from './error-responses.ts';
+import type { Stretcher } from './stretcher/client.ts';
 
 /** How long a result is cached. */
 const CACHE_MS = 1000;
-/** The request timeout, which is longer than the supervisor's timeout for a check. */
+/** The request timeout, which is longer than the box's timeout for a check. */
 const CHECK_TIMEOUT_MS = 4500;
 const RETRY_AFTER_SECONDS = 30;
 
@@ -21,31 +24,27 @@ const RETRY_AFTER_SECONDS = 30;
 export type BoxHealth = () => Promise<readonly string[]>;
 
 interface BoxHealthOptions {
-  /** The URL of the supervisor's health endpoint. */
+  /** The URL of the box's health endpoint. */
   readonly url: string;
-  /** The Unix socket of the stretcher, the password hashing process. */
-  readonly stretcherSocket: string;
+  readonly stretcher: Pick<Stretcher, 'isUp'>;
   readonly now: () => number;
 }
 
-export function createBoxHealth({ url, stretcherSocket, now }: BoxHealthOptions): BoxHealth {
-  const fetchFailingChecks = async () =>
-    (await fetch(url, { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) })).json() as Promise<string[]>;
+export function createBoxHealth({ url, stretcher, now }: BoxHealthOptions): BoxHealth {
+  const fetchFailingChecks = async () => {
+    // Node's default agent may use an outbound proxy.
+    const request = get(url, { agent: false, signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
+    const [response] = await once(
+      request.on('error', () => undefined),
+      'response',
+    );
+    return (await json(response)) as readonly string[];
+  };
   const runChecks = cachedCall({ everyMs: CACHE_MS, timeoutMs: CHECK_TIMEOUT_MS, now }, async () => {
-    const [failing, isStretcherUp] = await Promise.all([fetchFailingChecks(), acceptsConnections(stretcherSocket)]);
+    const [failing, isStretcherUp] = await Promise.all([fetchFailingChecks(), stretcher.isUp()]);
     return isStretcherUp ? failing : [...failing, 'stretcher'];
   });
   return () => runChecks().catch(() => ['box']);
-}
-
-function acceptsConnections(socketPath: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(socketPath, () => {
-      socket.end();
-      resolve(true);
-    });
-    socket.on('error', () => resolve(false));
-  });
 }
 
 /**

@@ -5,7 +5,7 @@ import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from
 import { isServiceError, type ServiceError, serviceError } from '../../domain/accounts/service-errors.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
-import { processMetrics } from '../../platform/metrics.ts';
+import { metricsOf } from '../../platform/metrics.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { KeysignerUnavailable } from '../keysigner/client.ts';
 import { StretcherBusy } from './stretcher/client.ts';
@@ -48,7 +48,7 @@ export function sendError(
 ): FastifyReply {
   const error = asServiceError(thrown);
   request.errno = error.errno;
-  processMetrics.count(`errno.${error.errno}`);
+  metricsOf(log).count(`errno.${error.errno}`);
   if (error.statusCode >= 500) {
     // These errors are frequent during a login flood or store outage, and a stack trace would cost more than the
     // response.

@@ -2,7 +2,7 @@
 
 import { type Dispatcher, request } from 'undici';
 import type { Log } from '../../platform/log.ts';
-import { processMetrics } from '../../platform/metrics.ts';
+import { metricsOf } from '../../platform/metrics.ts';
 import { createRateLimit } from '../../platform/rate-limit.ts';
 import { createWorkQueue, QueueFull, type WorkQueue } from '../../platform/work-queue.ts';
 import type { DeviceRecord } from '../../storage/records.ts';
@@ -54,8 +54,8 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
   /** Accounts without messages in flight are removed. */
   const accounts = new Map<string, { readonly queue: WorkQueue; inFlight: number }>();
   let totalInFlight = 0;
-  processMetrics.gauge('pushes.inFlight', () => totalInFlight);
-  const countAndMayLog = createFailureCounter(now);
+  metricsOf(log).gauge('pushes.inFlight', () => totalInFlight);
+  const countAndMayLog = createFailureCounter(log, now);
 
   const drop = ({ uid, id }: DeviceRecord, pushesOfAccount: number) => {
     if (countAndMayLog('dropped', uid))
@@ -124,7 +124,10 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
 }
 
 /** @returns a function that counts a failure in the metrics and returns whether it may also be logged */
-function createFailureCounter(now: () => number): (kind: 'dropped' | 'refused' | 'failed', uid: string) => boolean {
+function createFailureCounter(
+  log: Log,
+  now: () => number,
+): (kind: 'dropped' | 'refused' | 'failed', uid: string) => boolean {
   const perAccount = createRateLimit({ burst: 1, perMinute: 1, keysMax: 1000, now });
   const overall = createRateLimit({
     burst: LOG_LINES_PER_MINUTE_MAX,
@@ -133,7 +136,7 @@ function createFailureCounter(now: () => number): (kind: 'dropped' | 'refused' |
     now,
   });
   return (kind, uid) => {
-    processMetrics.count(`pushes.${kind}`);
+    metricsOf(log).count(`pushes.${kind}`);
     return perAccount.take(`${kind} ${uid}`) === 0 && overall.take('all') === 0;
   };
 }

@@ -28,6 +28,7 @@ interface WebheadServerOptions {
   readonly tls?: HttpServerOptions['tls'];
   /** Set only on a box (the single-host deployment). In other deployments, each service has a separate health check. */
   readonly boxHealth?: BoxHealth | undefined;
+  readonly sharing?: HttpServerOptions['sharing'];
   /** Registers the pages, one of which is at the root. */
   readonly registerPages: (app: FastifyInstance) => void;
 }
@@ -36,9 +37,11 @@ export function createWebheadServer(options: WebheadServerOptions): FastifyInsta
   const { service, corsOrigin, clientAddressDepth, hawkSkewSeconds, drainMs, tls, registerPages } = options;
   const { log, now, publicUrl, reader, keysigner, sessionIdleMs } = service;
   const app = createHttpServer({
+    log,
     bodyBytesMax: BODY_BYTES_MAX,
     drainMs,
     tls,
+    sharing: options.sharing,
     onUnroutable: (error, request, reply) => {
       reply.headers(commonHeaders(corsOrigin, now()));
       sendError(error, { request, reply, log });

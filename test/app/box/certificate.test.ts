@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeEach, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
-import { buildCaBundle, futureCertificateWarning, openCertificate } from '../../../app/box/certificate.ts';
+import { futureCertificateWarning, openCertificate } from '../../../app/box/certificate.ts';
 import { forkRole } from '../../../app/box/role-process.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { tempDir } from '../../support/temp-dir.ts';
@@ -99,14 +99,6 @@ test('child processes inherit NODE_EXTRA_CA_CERTS, and explain an untrusted cert
     `the mail transport failed: the certificate of 127.0.0.1:${port} is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file (SELF_SIGNED_CERT_IN_CHAIN)`,
   );
   await new Promise<void>((resolve) => server.close(() => resolve()));
-});
-
-test("the CA bundle contains the box's CA and the extra CAs", async () => {
-  const files = await openCertificate(folder, NOW);
-  expect(await buildCaBundle(files, undefined)).toBe(files.authorityFile);
-  const trusted = readFileSync(await buildCaBundle(files, files.certificateFile), 'utf8');
-  for (const file of [files.authorityFile, files.certificateFile])
-    expect(trusted).toContain(readFileSync(file, 'utf8'));
 });
 
 test.each(['authority.pem', 'certificate.pem', 'private-key.pem'])(

@@ -163,7 +163,7 @@ test('--https enables TLS only on the webhead and token server', () => {
     'https://127.0.0.1:6/1.0/sync/1.5',
   ]);
   const secured = roles.filter(({ heartbeatUrl }) => heartbeatUrl.startsWith('https:')).map(({ name }) => name);
-  expect(secured).toEqual(['webhead', 'tokenserver']);
+  expect(secured).toEqual(['tokenserver', 'webhead']);
   expect(optionErrors('--https', '--public-url', 'https://a.example.org')).toEqual([
     '--public-url: got "https://a.example.org", allowed: unset when --https is set',
   ]);
@@ -239,9 +239,11 @@ test('--url sets the URL of every service, and its errors are reported once', ()
 test('with --https, the storage service uses TLS only if its URL is https', () => {
   const certificate = { authorityFile: '/a', certificateFile: '/c', keyFile: '/k' };
   const storageOf = (...parameters: string[]) =>
-    planBox(loadBoxConfig({ parameters, environment: {} }), { ...PLAN_OPTIONS, ring: undefined, certificate }).roles.at(
-      -1,
-    );
+    planBox(loadBoxConfig({ parameters, environment: {} }), {
+      ...PLAN_OPTIONS,
+      ring: undefined,
+      certificate,
+    }).roles.find(({ name }) => name === 'syncstorage');
   expect(storageOf('--https')?.heartbeatUrl).toBe('http://127.0.0.1:7/__heartbeat__');
   const own = storageOf('--https', '--listen', '192.168.1.9', '--storage-url', 'https://192.168.1.9:8000');
   expect(own?.heartbeatUrl).toBe('https://192.168.1.9:7/__heartbeat__');
@@ -414,9 +416,9 @@ test.each(['mozilla', 'Mozilla', 'https://accounts.firefox.com/', 'https://api.a
     const config = withAccounts(accounts, '--production', '--url', 'https://sync.example.org', '--data', '/d');
     const { roles, externalAccounts } = planBox(config, { ...PLAN_OPTIONS, ring: undefined });
     expect(externalAccounts).toEqual({ accounts: 'mozilla', tokensUrl: 'https://sync.example.org/1.0/sync/1.5' });
-    expect(roles.map(({ name }) => name)).toEqual(['dbwriter', 'tokenserver', 'syncstorage']);
-    expect(readDbwriterConfig(roles[0]?.settings ?? {})).toMatchObject({ DBWRITER_MAIL_TRANSPORT: 'none' });
-    expect(readTokenserverConfig(roles[1]?.settings ?? {})).toMatchObject({
+    expect(roles.map(({ name }) => name)).toEqual(['syncstorage', 'dbwriter', 'tokenserver']);
+    expect(readDbwriterConfig(roles[1]?.settings ?? {})).toMatchObject({ DBWRITER_MAIL_TRANSPORT: 'none' });
+    expect(readTokenserverConfig(roles[2]?.settings ?? {})).toMatchObject({
       TOKENSERVER_ACCOUNTS_URL: 'https://api.accounts.firefox.com',
       TOKENSERVER_OAUTH_URL: 'https://oauth.accounts.firefox.com',
       TOKENSERVER_OAUTH_ISSUER: 'https://accounts.firefox.com',

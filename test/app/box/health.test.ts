@@ -69,7 +69,7 @@ test('the disk check fails when a database is on another disk, and that one is f
     bavail: path === data.sqliteFile ? 10 : 500_000,
   })) as unknown as typeof fs.statfs);
   const checks = createHealthChecks({
-    plan: { roles: [], publicUrl: 'https://sync.example', tokensUrl: undefined },
+    plan: { roles: [] },
     data,
     databases: [data.sqliteFile, data.recordsFile],
     keyring: { currentKeyId: '', keys: new Map() },

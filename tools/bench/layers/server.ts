@@ -24,9 +24,11 @@ import { clientPublicKey } from '../../../app/domain/browserid/public-key.ts';
 import { createSignatureVerifier } from '../../../app/domain/browserid/signatures.ts';
 import { importVerificationKey } from '../../../app/domain/browserid/verification-key.ts';
 import { allClients } from '../../../app/domain/oauth/clients.ts';
+import { STALLED_MS } from '../../../app/platform/connection-limit.ts';
 import { prepareDraining } from '../../../app/platform/draining.ts';
 import { parseHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { createLogger } from '../../../app/platform/log.ts';
+import { createMetrics } from '../../../app/platform/metrics.ts';
 import { assignRequestIds } from '../../../app/platform/request-id.ts';
 import { measureRequests } from '../../../app/platform/request-metrics.ts';
 import { readJsonSecret, readPairSecrets } from '../../../app/platform/secrets.ts';
@@ -34,7 +36,6 @@ import { createServiceCaller } from '../../../app/platform/service-call/caller.t
 import { keepRawBody } from '../../../app/platform/service-call/verifier.ts';
 import { createKeysignerClient } from '../../../app/services/keysigner/client.ts';
 import { createAuthentication } from '../../../app/services/syncstorage/authentication.ts';
-import { INTERNAL_LIMITS } from '../../../app/services/syncstorage/limits.ts';
 import { createNodeSecrets } from '../../../app/services/syncstorage/node-secrets.ts';
 import { checkConditions } from '../../../app/services/syncstorage/requests/conditions.ts';
 import { jsonObject, LAST_MODIFIED, TIMESTAMP } from '../../../app/services/syncstorage/responses.ts';
@@ -90,7 +91,7 @@ async function serve(server: Server, url: string, options: LayeredServerOptions)
   const app = fastify({ serverFactory: (handler) => server.on('request', handler) });
   keepRawBody(app);
   addHooks(app, options);
-  if (route === 'storage.read' && layers.includes('protocol checks')) server.timeout = INTERNAL_LIMITS.stalledMs;
+  if (route === 'storage.read' && layers.includes('protocol checks')) server.timeout = STALLED_MS;
   const handle =
     route === 'token.browserid'
       ? tokenHandler(options)
@@ -107,7 +108,7 @@ async function serve(server: Server, url: string, options: LayeredServerOptions)
 
 function addHooks(app: FastifyInstance, { route, layers }: LayeredServerOptions): void {
   if (layers.includes('request id')) assignRequestIds(app);
-  if (layers.includes('metrics')) measureRequests(app);
+  if (layers.includes('metrics')) measureRequests(app, createMetrics());
   if (layers.includes('draining hooks')) prepareDraining(app, { drainMs: 0 });
   if (layers.includes('logging'))
     app.addHook('onResponse', (request, { statusCode, elapsedTime }, done) => {

@@ -112,7 +112,12 @@ export async function openTokenEnvironment(bench: Workbench, issuerKey?: KeyObje
         folder,
         parameters,
         core,
-        changes: { ...(mysql && (await fillMysql(mysql, bench.count(users)))), ...changes },
+        // The keys come from the test issuer, not from a webhead.
+        changes: {
+          TOKENSERVER_KEYS_URL: undefined,
+          ...(mysql && (await fillMysql(mysql, bench.count(users)))),
+          ...changes,
+        },
         ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
       });
       const url = services.url('tokenserver');

@@ -9,6 +9,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as z from 'zod';
+import { BOX_NODE_FLAGS } from '../../../app/box/launch.ts';
 import { generateDsaPrivateKeyHex } from '../../../app/domain/browserid/assertion-maker.ts';
 import { isLoopback, withoutBrackets } from '../../../app/platform/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
@@ -159,7 +160,8 @@ function spawnProgram(
 ) {
   signal.throwIfAborted();
   const program = join(buildForStart(join(import.meta.dirname, '../../..')).folder, `${name}.js`);
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], {
+  const nodeFlags = name === 'box' ? BOX_NODE_FLAGS : ['--disable-warning=ExperimentalWarning'];
+  const child = spawn(process.execPath, [...nodeFlags, program, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...variables },
   });

@@ -15,7 +15,7 @@ const DRAIN_MS = 0;
  * - `GET /figures` returns 200. A metric that cannot be read is null, with the reason.
  */
 export function createHealthServer({ observer, log }: { observer: Observer; log: Log }): FastifyInstance {
-  const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs: DRAIN_MS });
+  const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs: DRAIN_MS });
   app.setErrorHandler((error, _request, reply) => {
     const { statusCode } = error as { statusCode?: number };
     // A client error. Do not echo the request.

@@ -9,7 +9,7 @@ import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
 import { DAY_MS, MINUTE_MS } from '../../../platform/durations.ts';
 import type { Log } from '../../../platform/log.ts';
-import { processMetrics } from '../../../platform/metrics.ts';
+import { metricsOf } from '../../../platform/metrics.ts';
 import type { Assignment, LeftData } from '../../../storage/assignment-ports.ts';
 import type { Store } from '../../../storage/open.ts';
 import type { StorageClient } from '../../syncstorage/client.ts';
@@ -75,7 +75,7 @@ export function startCleanup(options: CleanupOptions): () => Promise<unknown> {
 
 /** Logs a failure, and counts it for the alarm. */
 export function reportCleanupFailure(log: Log, job: string, err: unknown): void {
-  processMetrics.count('sync.cleanupFailures');
+  metricsOf(log).count('sync.cleanupFailures');
   log.warn({ err, reason: job }, 'Sync cleanup failed: will retry');
 }
 

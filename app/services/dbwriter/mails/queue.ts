@@ -15,7 +15,7 @@ import {
 import type { Mail } from '../../../mail/mail.ts';
 import { type Mailer, MailFailed } from '../../../mail/mailer.ts';
 import type { Log } from '../../../platform/log.ts';
-import { processMetrics } from '../../../platform/metrics.ts';
+import { metricsOf } from '../../../platform/metrics.ts';
 import { currentRequestId, withRequestId } from '../../../platform/request-id.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { QueuedMail } from '../../../storage/mail-ports.ts';
@@ -101,7 +101,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
   const { store, mailer, keyring, limits, now, random, log } = options;
   /** In-flight sends by email id. */
   const inFlight = new Map<Hex, Promise<MailAttemptOutcome>>();
-  const removeGauge = processMetrics.gauge('mails.inFlight', () => inFlight.size);
+  const removeGauge = metricsOf(log).gauge('mails.inFlight', () => inFlight.size);
 
   const runSerially = createSerialRunner();
   /**
@@ -165,7 +165,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
         return 'failed';
       })
       .then(async (outcome) => {
-        processMetrics.count(`mails.${outcome}`);
+        metricsOf(log).count(`mails.${outcome}`);
         await allowance.release({ wasSent: outcome === 'left' }).catch((error: unknown) => {
           if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to update the email allowance');
         });

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
 import { LRUCache } from 'lru-cache';
+import { type Dispatcher, getGlobalDispatcher, request } from 'undici';
 import { withTimeout } from '../../../platform/bounded-calls.ts';
 import { MINUTE_MS } from '../../../platform/durations.ts';
 import { parseBoundedJson } from '../../../platform/json-depth.ts';
@@ -53,7 +54,11 @@ export interface PublishedKeys {
 }
 
 /** @param oauthUrl the server's URL, without `/v1` */
-export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): PublishedKeys {
+export function createPublishedKeys(
+  oauthUrl: string,
+  keysFile?: KeysFile,
+  agent = getGlobalDispatcher(),
+): PublishedKeys {
   const url = `${oauthUrl}/v1/jwks`;
   let keys = readKeysFile(url, keysFile);
   let lastFetch: Promise<void> = Promise.resolve();
@@ -67,7 +72,7 @@ export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): Publ
   const unknownKids = new LRUCache<string, number>({ max: UNKNOWN_KIDS_MAX });
 
   const load = async () => {
-    const { keySet, serverTime } = await fetchKeySet(url).catch((error: unknown) => {
+    const { keySet, serverTime } = await fetchKeySet(url, agent).catch((error: unknown) => {
       clockLeadMs = 0;
       throw error;
     });
@@ -158,23 +163,26 @@ function readKeysFile(url: string, keysFile: KeysFile | undefined): JWTVerifyGet
 }
 
 /** Limits the response's size and JSON depth. The caller validates the rest. */
-async function fetchKeySet(url: string): Promise<{ keySet: JSONWebKeySet; serverTime: number | undefined }> {
-  const headers = { accept: 'application/json' };
+async function fetchKeySet(
+  url: string,
+  dispatcher: Dispatcher,
+): Promise<{ keySet: JSONWebKeySet; serverTime: number | undefined }> {
+  const headers = { accept: 'application/json', 'user-agent': 'picl-idp' };
   const signal = AbortSignal.timeout(FETCH_TIMEOUT_MS);
-  const response = await fetch(url, { headers, redirect: 'manual', signal }).catch((cause: unknown) => {
+  const response = await request(url, { headers, dispatcher, signal }).catch((cause: unknown) => {
     throw new Error(`${url} cannot be fetched`, { cause });
   });
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of response.body ?? []) {
+  for await (const chunk of response.body) {
     bytes += chunk.length;
     if (bytes > KEYS_BYTES_MAX) throw new Error(`${url} returned more than ${KEYS_BYTES_MAX} bytes`);
     chunks.push(chunk);
   }
-  if (response.status !== 200) throw new Error(`${url} returned status ${response.status}, not 200`);
+  if (response.statusCode !== 200) throw new Error(`${url} returned status ${response.statusCode}, not 200`);
   const keySet = parseBoundedJson(Buffer.concat(chunks).toString()) as JSONWebKeySet | null;
   if (!keySet?.keys?.length) throw new Error(`${url} returned no keys`);
   // A cache keeps the original date, and adds the response's age in seconds.
-  const serverTime = Date.parse(response.headers.get('date') ?? '') + Number(response.headers.get('age')) * 1000;
+  const serverTime = Date.parse(String(response.headers['date'])) + Number(response.headers['age'] ?? 0) * 1000;
   return { keySet, serverTime: Number.isNaN(serverTime) ? undefined : serverTime };
 }

@@ -32,6 +32,7 @@ export interface PasswordToStretch {
 export interface Stretcher {
   /** @throws StretcherBusy, TooManyHashes */
   stretch(password: PasswordToStretch): Promise<StretchedPassword>;
+  isUp(): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -137,10 +138,21 @@ export function connectStretcher({
         verifierVersion === 0 ? await hashForTests(password) : await requestHash({ ...password, verifierVersion });
       return { authSalt, verifierVersion, ...keys };
     },
+    isUp: () => acceptsConnections(socketPath),
     close: async () => {
       socket?.destroy();
     },
   };
+}
+
+function acceptsConnections(socketPath: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(socketPath, () => {
+      socket.end();
+      resolve(true);
+    });
+    socket.on('error', () => resolve(false));
+  });
 }
 
 /** Version 0 is test-only and cheap, so it runs in this process. */

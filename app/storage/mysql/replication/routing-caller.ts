@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
-import { processMetrics } from '../../../platform/metrics.ts';
+import { metricsOf } from '../../../platform/metrics.ts';
 import type { ServiceCaller } from '../../../platform/service-call/caller.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import {
@@ -98,7 +98,7 @@ export async function startRoutingCaller(
   // A second probe confirms that the writer is up, which marks the replica as stale.
   if (replica.isBehind()) await Promise.all(regions.map(probe));
   for (const region of regions) void keepProbing(region);
-  const removeGauge = processMetrics.gauge('mysql.withoutWriter', () => Number(findWriter() === undefined));
+  const removeGauge = metricsOf(log).gauge('mysql.withoutWriter', () => Number(findWriter() === undefined));
   return {
     call: async (...request) => {
       // The pause lets the probes find the new writer.

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
 import { listeningPort } from '../../../../app/platform/http-server.ts';
-import { processMetrics } from '../../../../app/platform/metrics.ts';
+import { metricsOf } from '../../../../app/platform/metrics.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createAccountLookup } from '../../../../app/services/dbwriter/assignments/accounts.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
@@ -105,9 +105,9 @@ export function cleanupCases(open: () => Promise<OpenedStore>): void {
   test("a deleted account's data is deleted after an outage, which is counted", async () => {
     const uids = [await newUid(), await newUid()];
     await deleteAna();
-    processMetrics.take();
+    metricsOf(SILENT).take();
     await runAfter(HOUR_MS, { storage: () => Promise.reject(new Error('down')) });
-    expect(processMetrics.take()['sync.cleanupFailures']).toBeGreaterThan(0);
+    expect(metricsOf(SILENT).take()['sync.cleanupFailures']).toBeGreaterThan(0);
     await runAfter(2 * HOUR_MS);
     expect(await haveData(...uids)).toEqual([false, false]);
   });

@@ -58,7 +58,7 @@ test('nothing is sent to a server whose certificate is from an unknown CA', asyn
   stack.defer(close);
   const file = join(tempDir(), 'pair.json');
   await writeFile(file, JSON.stringify({ current: { id: 'dbwriter-1', key: 'ef'.repeat(32) } }), { mode: 0o600 });
-  const storage = openStorageClient({ url: `https://${zones[0].ip}:${port}`, secret: `file:${file}` });
+  const storage = openStorageClient({ url: `https://${zones[0].ip}:${port}`, secret: `file:${file}`, log: SILENT });
   stack.defer(storage.close);
   await expect((await storage.client()).usage([])).rejects.toMatchObject({
     cause: { code: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' },

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent } from 'undici';
-import { processMetrics } from '../../../../app/platform/metrics.ts';
+import { metricsOf } from '../../../../app/platform/metrics.ts';
 import { createPush } from '../../../../app/services/webhead/push.ts';
 import type { DeviceRecord } from '../../../../app/storage/records.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
@@ -64,7 +64,13 @@ function makePush() {
   const agent = new Agent({ keepAliveTimeout: 1, connections: 4 });
   const clock = { now: 0 };
   const log = Object.assign(Object.create(SILENT), { info: record, warn: record });
-  return { push: createPush({ agent, log, now: () => clock.now }), clock, lines, logged: logged.promise };
+  return {
+    push: createPush({ agent, log, now: () => clock.now }),
+    clock,
+    lines,
+    logged: logged.promise,
+    metrics: metricsOf(log),
+  };
 }
 
 const device = (changes: Partial<DeviceRecord> = {}): DeviceRecord => ({
@@ -140,16 +146,15 @@ test('pushes over the global limit are dropped', async () => {
 
 test("an account's failures are all counted, and logged once a minute", async () => {
   answerStatus = 410;
-  const { push, lines, clock } = makePush();
+  const { push, lines, clock, metrics } = makePush();
   const uid = 'cc'.repeat(16);
   let refused = 0;
   const refusals = () => {
-    refused += processMetrics.take()['pushes.refused'] ?? 0;
+    refused += metrics.take()['pushes.refused'] ?? 0;
     return refused;
   };
-  processMetrics.take();
   push.ping(Array.from({ length: 500 }, () => device({ uid })));
-  expect(processMetrics.take()['pushes.dropped']).toBe(436);
+  expect(metrics.take()['pushes.dropped']).toBe(436);
   await until('64 refusals', () => refusals() === 64);
   expect(lines.map(({ text }) => text)).toEqual(['a push was dropped', 'a push service refused a message']);
   clock.now += 60_000;

@@ -1,14 +1,12 @@
-/**
- * Limits the number of connections to the Sync storage service, and the memory that an unauthenticated client can use
- * per connection.
- */
+/** Limits the number of connections to a server, and the memory that an unauthenticated client can use per connection. */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { clientNetwork } from '../../platform/addresses.ts';
-import { createSiteResolver } from '../../platform/client-sites.ts';
-import { INTERNAL_LIMITS } from './limits.ts';
+import { clientNetwork } from './addresses.ts';
+import { createSiteResolver } from './client-sites.ts';
 
+/** The socket inactivity timeout during a request. */
+export const STALLED_MS = 60_000;
 /**
  * The maximum number of request headers. Firefox sends about 10, and a proxy adds a few. Further headers are ignored.
  */
@@ -27,20 +25,23 @@ interface Connection {
   readonly site: string | undefined;
   /** Pipelined requests whose responses are queued behind an earlier response. */
   queued: number;
-  /** The number of unfinished requests that are authenticated. */
-  admitted: number;
+  /** One for each unfinished request that may protect the connection from eviction. */
+  readonly protections: Set<{ readonly applies: () => boolean }>;
   /** The sequence number of this connection's last activity, for LRU eviction. */
   lastUse: number;
 }
 
 export interface Connections {
-  /** Protects a connection from eviction until the returned function is called. */
-  protect(socket: Socket): () => void;
+  /**
+   * Protects a connection from eviction until the returned function is called.
+   * @param applies limits the protection to the times when it returns true
+   */
+  protect(socket: Socket, applies?: () => boolean): () => void;
 }
 
 /**
- * Enforces the limits on a server. At the connection limit, each new connection evicts an idle connection (one with no
- * authenticated request in flight).
+ * Enforces the limits on a server. At the connection limit, each new connection evicts an idle connection (one that is
+ * not protected), or a protected one if there is no other.
  * The victim is the least recently used connection of the site with the most idle connections. A flood from one site
  * therefore cannot evict other clients before they send a request.
  * @param report logs why a connection was closed
@@ -48,7 +49,7 @@ export interface Connections {
 export function limitConnections(
   server: Server,
   report: (reason: string) => void,
-  connectionsMax: number = INTERNAL_LIMITS.connections,
+  connectionsMax: number,
 ): Connections {
   /**
    * Open connections, keyed by IP address and port. The socket cannot be the key: with TLS, the `connection` and
@@ -68,12 +69,13 @@ export function limitConnections(
   let activitySequence = 0;
   const siteOf = createSiteResolver([]);
   server.maxHeadersCount = HEADERS_MAX;
-  server.timeout = INTERNAL_LIMITS.stalledMs;
+  server.timeout = STALLED_MS;
   server.on('connection', (socket: Socket) => {
     if (connections.size >= connectionsMax) {
-      const idle = [...connections].filter(([, { admitted }]) => admitted === 0);
-      idle.sort(([, a], [, b]) => a.lastUse - b.lastUse);
-      const bySite = [...Map.groupBy(idle, ([, { site }]) => site).values()];
+      const idle = [...connections].filter(([, connection]) => isIdle(connection));
+      const candidates = idle.length > 0 ? idle : [...connections];
+      candidates.sort(([, a], [, b]) => a.lastUse - b.lastUse);
+      const bySite = [...Map.groupBy(candidates, ([, { site }]) => site).values()];
       const [key = '', oldest] =
         bySite.reduce((largest, group) => (group.length > largest.length ? group : largest), [])[0] ?? [];
       connections.delete(key);
@@ -84,7 +86,7 @@ export function limitConnections(
     connections.get(key)?.socket.destroy();
     const site = siteOf(clientNetwork(socket.remoteAddress ?? ''));
     activitySequence += 1;
-    connections.set(key, { socket, site, queued: 0, admitted: 0, lastUse: activitySequence });
+    connections.set(key, { socket, site, queued: 0, protections: new Set(), lastUse: activitySequence });
     socket.once('close', () => connections.get(key)?.socket === socket && connections.delete(key));
   });
   server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
@@ -104,14 +106,16 @@ export function limitConnections(
     report(`a client pipelined more than ${PIPELINED_MAX} requests`);
   });
   return {
-    protect: (socket) => {
-      const connection = findConnection(socket) ?? { admitted: 0 };
-      connection.admitted += 1;
-      return () => {
-        connection.admitted -= 1;
-      };
+    protect: (socket, applies = () => true) => {
+      const protection = { applies };
+      const protections = findConnection(socket)?.protections.add(protection);
+      return () => void protections?.delete(protection);
     },
   };
+}
+
+function isIdle({ protections }: Connection): boolean {
+  return protections.size === 0 || ![...protections].some(({ applies }) => applies());
 }
 
 /**

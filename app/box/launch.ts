@@ -1,0 +1,20 @@
+/** Replaces a launcher's process with the box (the single-host deployment), with options that Node reads only at startup. */
+
+import { join } from 'node:path';
+
+/** A small young generation trades more frequent GC for less memory. */
+export const BOX_NODE_FLAGS = ['--max-semi-space-size=2', '--disable-warning=ExperimentalWarning'];
+
+/**
+ * Frees the launcher's memory, and lets signals reach the box directly.
+ * @param release the release directory
+ */
+export function launchBox(release: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): void {
+  process.execve?.(process.execPath, [process.execPath, ...BOX_NODE_FLAGS, join(release, 'box.js'), ...args], {
+    // Saves memory: by default, glibc creates a malloc arena per thread.
+    MALLOC_ARENA_MAX: '2',
+    ...process.env,
+    ...variables,
+    BOX_STARTED_AT: String(Date.now() - Math.round(performance.now())),
+  });
+}

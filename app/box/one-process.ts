@@ -1,0 +1,80 @@
+/** Runs all services of a box (the single-host deployment) in the box's own process. */
+
+import { withTimeout } from '../platform/bounded-calls.ts';
+import {
+  type HttpService,
+  type RunningService,
+  type ServiceContext,
+  SHUTDOWN_TIMEOUT_MS,
+} from '../platform/lifecycle.ts';
+import type { Log } from '../platform/log.ts';
+import { summarizeSuppressedLines } from '../platform/log-limit.ts';
+import { logMetrics } from '../platform/metrics.ts';
+import { pathPrefixOf } from '../platform/path-prefix.ts';
+import { enableRequestReports } from '../platform/prometheus.ts';
+import { limitPublicConnections, type PortSharing } from '../platform/shared-port.ts';
+import type { RoleRunner, RunnerContext } from './role-runner.ts';
+import type { Role } from './roles.ts';
+
+export function createRoleRunner({ plan, output, collectMetrics }: RunnerContext): RoleRunner {
+  let tokenserver: HttpService | undefined;
+  let syncstorage: HttpService | undefined;
+  const sharingOf = (log: Log): PortSharing => ({
+    tokenserver: tokenserver?.app.routing,
+    syncstorage: syncstorage?.app.routing,
+    pathPrefix: pathPrefixOf(plan.publicUrl),
+    log,
+  });
+  // Each service is imported only if it runs, to save memory.
+  const starters: Record<Role['name'], (context: ServiceContext) => Promise<RunningService>> = {
+    'mail-sink': async (context) => (await import('../mail/sink/start.ts')).startMailSink(context),
+    keysigner: async (context) => (await import('../services/keysigner/start.ts')).startKeysigner(context),
+    dbwriter: async (context) => (await import('../services/dbwriter/start.ts')).startDbwriter(context),
+    syncstorage: async (context) => {
+      const { startSyncstorage } = await import('../services/syncstorage/start.ts');
+      syncstorage = await startSyncstorage(context);
+      return syncstorage;
+    },
+    tokenserver: async (context) => {
+      const { startTokenserver } = await import('../services/tokenserver/start.ts');
+      tokenserver = await startTokenserver(context);
+      limitPublicConnections(tokenserver.app.server, context.log);
+      return tokenserver;
+    },
+    webhead: (context) => startWebheadWithStretcher(context, sharingOf(context.log)),
+  };
+  return {
+    start: async ({ name, settings }) => {
+      const log = output.createLog(name);
+      if (collectMetrics !== undefined) enableRequestReports(log, { service: name, send: collectMetrics });
+      const service = await starters[name]({ log, environment: settings });
+      const stopMetrics = logMetrics(log);
+      return {
+        stop: async () => {
+          log.info('stopping');
+          await withTimeout(service.stop(), SHUTDOWN_TIMEOUT_MS);
+          summarizeSuppressedLines(log);
+          stopMetrics();
+        },
+      };
+    },
+    sharing: () => sharingOf(output.log),
+  };
+}
+
+async function startWebheadWithStretcher(context: ServiceContext, sharing: PortSharing): Promise<RunningService> {
+  const { startWebhead } = await import('../services/webhead/start.ts');
+  const { createLocalStretcher } = await import('../services/webhead/stretcher/local.ts');
+  const webhead = await startWebhead(context, {
+    openStretcher: (config) =>
+      createLocalStretcher({
+        threads: config.WEBHEAD_STRETCHER_THREADS,
+        waitingMax: config.WEBHEAD_STRETCHER_WAITING_MAX,
+        maxWaitMs: config.WEBHEAD_STRETCHER_WAIT_MS_MAX,
+        log: context.log,
+      }),
+    sharing,
+  });
+  context.log.info({ port: Number(context.environment['WEBHEAD_PORT']) }, 'listening');
+  return webhead;
+}

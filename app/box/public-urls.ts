@@ -1,0 +1,91 @@
+/**
+ * Warns if the public URLs of a box (the single-host deployment) do not lead to its services. This is no health check:
+ * some hosts cannot reach their own name, and some proxies route only to a server that is already healthy.
+ */
+
+import type { IncomingMessage } from 'node:http';
+import { HOUR_MS, MINUTE_MS } from '../platform/durations.ts';
+import type { Log } from '../platform/log.ts';
+import type { BoxConfig } from './config.ts';
+import { httpGet } from './health-checks.ts';
+import type { BoxPlan } from './roles.ts';
+
+/** By then, a proxy that has started together with the box has its certificate. */
+const FIRST_CHECK_AFTER_MS = MINUTE_MS;
+/** A passing check is repeated rarely, because its requests appear in the log and metrics as rejected. */
+const REPEAT_AFTER_PASS_MS = HOUR_MS;
+const REPEAT_AFTER_FAILURE_MS = 10_000;
+const WARNING =
+  'a public URL does not lead to this server; ignore this if users can sync, because the server does not need to reach it';
+
+interface Probe {
+  readonly url: string;
+  readonly service: string;
+  readonly isFromService: (response: IncomingMessage) => boolean;
+}
+
+/** Returns a request for each service whose URL the operator has set. */
+export function publicProbes(
+  config: BoxConfig,
+  { publicUrl, tokensUrl, storageUrl, externalAccounts }: BoxPlan,
+): Probe[] {
+  const probes: Probe[] = [];
+  const rejectsWith = (header: string) => (response: IncomingMessage) =>
+    response.statusCode === 401 && header in response.headers;
+  if (config.BOX_PUBLIC_URL !== undefined && externalAccounts === undefined)
+    probes.push({
+      url: `${publicUrl}/v1/jwks`,
+      service: 'accounts service',
+      isFromService: ({ statusCode, headers }) => statusCode === 200 && /json/.test(headers['content-type'] ?? ''),
+    });
+  if (config.BOX_TOKEN_URL !== undefined && tokensUrl !== undefined)
+    probes.push({ url: tokensUrl, service: 'token server', isFromService: rejectsWith('x-timestamp') });
+  if (storageUrl !== undefined && (config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined))
+    probes.push({
+      url: `${storageUrl}/1.5/0/info/collections`,
+      service: 'storage service',
+      isFromService: rejectsWith('x-weave-timestamp'),
+    });
+  return probes;
+}
+
+/**
+ * Checks the URLs a minute after the start. Each problem is logged once.
+ * @returns a function that repeats the check if it is due, and never rejects
+ */
+export function watchPublicUrls(
+  probes: readonly Probe[],
+  { ca, log, now = () => performance.now() }: { ca: string | undefined; log: Log; now?: () => number },
+): () => Promise<void> {
+  let dueAt = 0;
+  let lastProblem: string | undefined;
+  const check = async () => {
+    if (now() < dueAt) return;
+    dueAt = Number.POSITIVE_INFINITY;
+    const problem = await findProblem(probes, ca);
+    dueAt = now() + (problem === undefined ? REPEAT_AFTER_PASS_MS : REPEAT_AFTER_FAILURE_MS);
+    if (problem === lastProblem) return;
+    lastProblem = problem;
+    if (problem === undefined) log.info('the public URLs lead to this server now');
+    else log.warn({ unwell: 'public-url', reason: problem }, WARNING);
+  };
+  setTimeout(check, FIRST_CHECK_AFTER_MS).unref();
+  return check;
+}
+
+async function findProblem(probes: readonly Probe[], ca: string | undefined): Promise<string | undefined> {
+  for (const { url, service, isFromService } of probes) {
+    const problem = await httpGet(url, ca).then(
+      (response) =>
+        isFromService(response)
+          ? undefined
+          : `status ${response.statusCode} is not from the ${service}; forward every path to the main port (--port)`,
+      ({ code = '', message }: NodeJS.ErrnoException) =>
+        /CERT|SIGNATURE/.test(code)
+          ? `its certificate is not trusted (${code}); for a private CA, set NODE_EXTRA_CA_CERTS to its PEM file`
+          : `${code || message}; check the DNS name, and that the proxy runs`,
+    );
+    if (problem !== undefined) return `${url}: ${problem}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,74 @@
+/** What a box (the single-host deployment) prints once it serves: a summary on a terminal, and lines to parse elsewhere. */
+
+import { join, resolve } from 'node:path';
+import { isLoopbackUrl } from '../platform/addresses.ts';
+import { logsFolder } from '../platform/log.ts';
+import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
+import type { BoxConfig } from './config.ts';
+import { signUpPolicyOf } from './external-accounts.ts';
+import { accountPreferences, tokenServerPreference } from './firefox-preferences.ts';
+import type { BoxPlan } from './roles.ts';
+
+/** The menu path is the same on every operating system. */
+const IMPORT_HINT = '(Firefox: Settings, Manage certificates, Authorities, Import)';
+
+interface StartResult {
+  readonly config: BoxConfig;
+  /** The CA certificate that browsers must trust. Set only with `--https`. */
+  readonly authorityFile: string | undefined;
+  /** The command that started the box, such as `npm start --`. */
+  readonly startedBy: string;
+  readonly startupMs: number;
+}
+
+export function printReady(plan: BoxPlan, result: StartResult): void {
+  const lines = process.stdout.isTTY ? summary(plan, result) : linesToParse(plan, result);
+  process.stdout.write(`${lines.join('\n')}\n`);
+}
+
+/** The last line signals that all services are ready. */
+function linesToParse(plan: BoxPlan, { authorityFile, startupMs }: StartResult): readonly string[] {
+  const { publicUrl, mailUrl, tokensUrl, storageUrl, externalAccounts } = plan;
+  const lines: string[] = [];
+  // Without a token server, Firefox has nothing to sync with.
+  if (tokensUrl !== undefined) {
+    const preferences =
+      externalAccounts === undefined ? accountPreferences(publicUrl) : tokenServerPreference(externalAccounts);
+    const assignments = Object.entries(preferences).map((preference) => preference.join('='));
+    lines.push(`firefox ${assignments.join(' ')}`, `tokens ${tokensUrl}`);
+  }
+  if (storageUrl !== undefined) lines.push(`storage ${storageUrl}`);
+  if (authorityFile !== undefined) lines.push(`trust ${authorityFile} ${IMPORT_HINT}`);
+  const urls = mailUrl === undefined ? publicUrl : `${publicUrl} ${mailUrl}`;
+  return [...lines, `ready ${urls} in ${startupMs} ms`];
+}
+
+function summary(plan: BoxPlan, result: StartResult): readonly string[] {
+  const { config, authorityFile } = result;
+  const rows = {
+    Data: config.BOX_DATA_FOLDER,
+    Logs: logsFolder() ?? join(config.BOX_DATA_FOLDER, BOX_LOGS_FOLDER),
+    Email: plan.mailUrl,
+    Trust: authorityFile && `${authorityFile} ${IMPORT_HINT}`,
+    Devices: `${plan.publicUrl}/connect_another_device`,
+    Next: nextCommand(plan, result),
+  };
+  const table = Object.entries(rows).flatMap(([name, value]) => (value ? [`  ${name.padEnd(9)}${value}`] : []));
+  return ['', `picl-idp is ready at ${plan.publicUrl}`, '', ...table, '', 'Press Ctrl-C to stop it.'];
+}
+
+/** @returns undefined if users need only the page for their devices */
+function nextCommand({ publicUrl, externalAccounts }: BoxPlan, { config, startedBy }: StartResult): string | undefined {
+  const folder = config.BOX_DATA_FOLDER;
+  const program = startedBy.startsWith('npm ') || process.env['npm_command'] ? 'npx picl-idp' : 'picl-idp';
+  const data = folder === resolve('data') ? '' : ` --data ${shellWord(folder)}`;
+  if (externalAccounts !== undefined)
+    return signUpPolicyOf(config) === 'open' ? undefined : `${program} users allow UID${data}`;
+  const needsInvitation = config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined;
+  if (needsInvitation || config.BOX_MAIL === false) return `${program} accounts invite you@example.org${data}`;
+  return isLoopbackUrl(publicUrl) ? `${program} firefox${data}` : undefined;
+}
+
+function shellWord(text: string): string {
+  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

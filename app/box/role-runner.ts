@@ -1,0 +1,25 @@
+/** What `one-process.ts` and `separate-processes.ts` have in common: the two ways to run the services of a box. */
+
+import type { PortSharing } from '../platform/shared-port.ts';
+import type { BoxCertificate } from './certificate.ts';
+import type { Output } from './output.ts';
+import type { BoxPlan, Role } from './roles.ts';
+import type { Shutdown, Stoppable } from './shutdown.ts';
+
+export interface RunnerContext {
+  readonly plan: BoxPlan;
+  /** The directory of the running release. */
+  readonly release: string;
+  readonly certificate: BoxCertificate | undefined;
+  readonly output: Output;
+  /** Receives the services' Prometheus reports. Undefined if metrics are off. */
+  readonly collectMetrics: ((report: unknown) => void) | undefined;
+  readonly shutdown: Shutdown;
+}
+
+export interface RoleRunner {
+  /** The service may not be ready yet when this resolves. */
+  start(role: Role): Promise<Stoppable>;
+  /** How a server in this process reaches the token server and the storage service. Call it after their `start`. */
+  sharing(): PortSharing;
+}

@@ -1,0 +1,41 @@
+/** Ends the process of a box (the single-host deployment) on a signal or an uncaught error. No service does that itself. */
+
+import type { Child } from '../platform/child.ts';
+import type { Log } from '../platform/log.ts';
+
+export const EXIT_FAILURE = 1;
+
+/** A service, child process or job. */
+export type Stoppable = Pick<Child, 'stop'> & Partial<Pick<Child, 'expectExit'>>;
+
+export interface Shutdown {
+  hasBegun(): boolean;
+  /** Stops everything in reverse start order, then exits. A second call exits immediately. */
+  exit(code: number): Promise<void>;
+}
+
+/**
+ * Installs the process's handlers.
+ * @param children the caller appends to this list
+ * @param release runs last
+ */
+export function createShutdown(children: readonly Stoppable[], log: Log, release: () => Promise<void>): Shutdown {
+  let hasBegun = false;
+  const exit = async (code: number) => {
+    if (hasBegun) process.exit(EXIT_FAILURE);
+    hasBegun = true;
+    for (const child of children) child.expectExit?.();
+    for (const child of children.toReversed()) await child.stop();
+    await release();
+    process.exit(code);
+  };
+  // Exit at once, because the state is unknown. Acknowledged writes are already durable, and child processes exit with
+  // their parent.
+  const fail = (err: unknown) => {
+    log.fatal({ err }, 'exiting after an unhandled error');
+    process.exit(EXIT_FAILURE);
+  };
+  process.on('uncaughtException', fail).on('unhandledRejection', fail);
+  process.on('SIGTERM', () => void exit(0)).on('SIGINT', () => void exit(0));
+  return { hasBegun: () => hasBegun, exit };
+}

@@ -1,0 +1,282 @@
+/**
+ * Starts the dbwriter, the only service that writes to the account store. It also sends email and publishes
+ * account events.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
+import { NO_TRANSPORT, openMailer } from '../../mail/mailer.ts';
+import { smtpLogin } from '../../mail/smtp-login.ts';
+import { openSesTransport } from '../../mail/transport-ses.ts';
+import { openSmtpTransport } from '../../mail/transport-smtp.ts';
+import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
+import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
+import type { Log } from '../../platform/log.ts';
+import { readQueue } from '../../platform/queue-reader.ts';
+import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
+import { CONFIRM_COMMANDS, createConfirmCommands } from '../../storage/commands/confirm-commands.ts';
+import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS, OPERATOR_COMMANDS } from '../../storage/commands/table.ts';
+import { openJournal } from '../../storage/journal/journal.ts';
+import { openAtStart } from '../../storage/lazy-store.ts';
+import { startWriterRole } from '../../storage/mysql/replication/writer-role.ts';
+import { openStore, type Store } from '../../storage/open.ts';
+import { storeOf } from '../../storage/settings.ts';
+import { createAccountLookup } from './assignments/accounts.ts';
+import { createAssignmentCommands } from './assignments/assign-user.ts';
+import { type CleanupOptions, reportCleanupFailure, startCleanup } from './assignments/cleanup.ts';
+import { createNodeCommands } from './assignments/nodes.ts';
+import { startSweeper } from './assignments/sweeper.ts';
+import { createSyncData, type SyncData } from './assignments/sync-data.ts';
+import { startRevocationRelay, withTokenRevocation } from './assignments/token-revocation.ts';
+import { type ConflictOptions, startResolvingConflicts } from './assignments/uid-conflicts.ts';
+import { handleBounceMessage } from './bounces.ts';
+import type { CommandContext } from './commands/context.ts';
+import { createCommands } from './commands/create-commands.ts';
+import { type DbwriterConfig, readDbwriterConfig } from './config.ts';
+import { deliverToAssignments, deliverToTopic } from './events/deliveries.ts';
+import { startJournaling } from './events/journaling.ts';
+import { startEventRelay } from './events/relay.ts';
+import { readKeyring } from './keyring.ts';
+import { createLimits } from './limits/limits.ts';
+import { createMailQueue } from './mails/queue.ts';
+import { startMailRetries } from './mails/retries.ts';
+import { createOperatorCommands } from './operator/commands.ts';
+import { startPruning } from './pruning.ts';
+import { createDbwriterServer, defineCaller } from './server.ts';
+import { openStorageClient } from './storage-client.ts';
+
+export async function startDbwriter({ log, environment }: ServiceContext): Promise<RunningService> {
+  const config = readDbwriterConfig(environment);
+  const { keyring, limitsKey } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
+  const now = Date.now;
+  // The issuer host, as it appears in certificates.
+  const { DBWRITER_EXTERNAL_ACCOUNTS_URL: externalUrl } = config;
+  const accountsHost = new URL(externalUrl ?? config.DBWRITER_PUBLIC_URL).host;
+  const settings = storeOf('DBWRITER', config);
+  const store = openStore({
+    settings,
+    region: config.DBWRITER_REGION,
+    accountsHost,
+    migrate: config.DBWRITER_MIGRATE_AT_START,
+    sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+    now,
+    log,
+  });
+  const mailer = openMailer({
+    transport: await openTransport(config),
+    sender: config.DBWRITER_MAIL_SENDER,
+    contentUrl: config.DBWRITER_MAIL_CONTENT_URL,
+    syncUrl: config.DBWRITER_MAIL_SYNC_URL,
+  });
+  const { DBWRITER_LIMITS: enabled, DBWRITER_LOCKOUT: lockout, DBWRITER_RATE_LIMIT_EXEMPT: exempt } = config;
+  const limits = createLimits({ store, now, enabled, lockout, exempt, hashKey: limitsKey });
+  const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
+  const storage = openStorageService(config, log);
+  const syncData = storage && createSyncData({ ...storage, reader: store, accountsHost });
+  const isCluster = config.DBWRITER_STORAGE_CLUSTERED;
+  const context: CommandContext = {
+    store: syncData ? withTokenRevocation(store, syncData, log, { inBackground: isCluster }) : store,
+    keyring,
+    limits,
+    postMail: config.DBWRITER_MAIL_TRANSPORT === 'none' ? async () => undefined : queue.post,
+    signUpAllowlist: config.DBWRITER_SIGN_UP_ALLOW ?? (config.DBWRITER_SIGN_UP === 'closed' ? [] : undefined),
+    syncData,
+    publicUrl: config.DBWRITER_PUBLIC_URL,
+    development: config.DBWRITER_ENVIRONMENT === 'development',
+    sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+    now,
+    random: randomBytes,
+    log,
+  };
+  const commands = createCommands(context);
+  const accountOf = createAccountLookup(store, externalUrl === undefined ? accountsHost : undefined);
+  const node = isCluster ? undefined : config.DBWRITER_STORAGE_NODE;
+  const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
+  const cleanup = isCluster && storage ? { ...storage, store, accountOf, now, log } : undefined;
+  const conflicts = storage && { ...storage, store, accountsHost, log };
+  const startWork = () =>
+    startBackgroundWork(config, { store, queue, syncData, cleanup, conflicts, accountsHost, now, log });
+  const role =
+    settings.STORE === 'mysql' && config.DBWRITER_MYSQL_REPLICATED
+      ? await startWriterRole({ settings, region: config.DBWRITER_REGION, startWork, log })
+      : undefined;
+  const webheadTable: typeof COMMANDS = { ...COMMANDS, ...(role && CONFIRM_COMMANDS) };
+  const operatorTable = { ...NODE_COMMANDS, ...OPERATOR_COMMANDS };
+  const app = createDbwriterServer({
+    log,
+    callers: {
+      webhead: defineCaller(webheadTable, {
+        commands: {
+          ...commands,
+          ...createConfirmCommands(store),
+          destroyAccount: sweeper.after(commands.destroyAccount),
+        },
+        secrets: await readPairSecrets(config.DBWRITER_WEBHEAD_SECRET),
+      }),
+      tokenserver: defineCaller(ASSIGNMENT_COMMANDS, {
+        commands: createAssignmentCommands(store, {
+          lookUpAccount: accountOf,
+          onReplaced: sweeper.sweep,
+          minUid: config.DBWRITER_MIN_UID,
+        }),
+        secrets: await readPairSecrets(config.DBWRITER_TOKENSERVER_SECRET),
+      }),
+      operator: defineCaller(operatorTable, {
+        commands: {
+          ...createNodeCommands({
+            store,
+            accountsHost,
+            storage: storage?.storage,
+            now,
+            minUid: config.DBWRITER_MIN_UID,
+          }),
+          ...createOperatorCommands(context, {
+            contentUrl: config.DBWRITER_MAIL_CONTENT_URL,
+            sweep: sweeper.sweep,
+            waitForReplicas: role?.waitForReplicas,
+          }),
+        },
+        secrets: await readPairSecrets(config.DBWRITER_OPERATOR_SECRET),
+      }),
+    },
+    url: config.DBWRITER_URL,
+    ping: () => (role ?? store).ping(),
+    role,
+    hashKey: limitsKey,
+    writesMax: config.DBWRITER_WRITES_MAX,
+    now,
+    tls: tlsFiles(config.DBWRITER_TLS_CERTIFICATE_FILE, config.DBWRITER_TLS_PRIVATE_KEY_FILE),
+    drainMs: config.DBWRITER_DRAIN_MS,
+  });
+  const stopWork = role ? undefined : await startWork();
+  await app.listen({ host: config.DBWRITER_LISTEN_HOST, port: config.DBWRITER_PORT });
+  log.info({ port: listeningPort(app) }, 'listening');
+  return {
+    ports: { http: listeningPort(app) },
+    stop: async () => {
+      await Promise.all([app.drainAndClose(), sweeper.stop(), stopWork?.()]);
+      await role?.stop();
+      await queue.stop();
+      mailer.close();
+      await storage?.close();
+      await store.close();
+    },
+  };
+}
+
+/** Opens the store, and starts the tasks that write without a command. @returns a stop function. */
+async function startBackgroundWork(
+  config: DbwriterConfig,
+  deps: {
+    store: Store;
+    queue: ReturnType<typeof createMailQueue>;
+    syncData: SyncData | undefined;
+    cleanup: CleanupOptions | undefined;
+    conflicts: ConflictOptions | undefined;
+    accountsHost: string;
+    now: () => number;
+    log: Log;
+  },
+): Promise<() => Promise<unknown>> {
+  const { store, queue, syncData, cleanup, conflicts, accountsHost, now, log } = deps;
+  const stopRelay = await startRelay(config, { store, accountsHost, now, log });
+  const { DBWRITER_JOURNAL: journal } = config;
+  const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
+  const stopCleanup = cleanup && startCleanup(cleanup);
+  const stopConflicts = conflicts && startResolvingConflicts(conflicts);
+  const onError = cleanup && ((error: unknown) => reportCleanupFailure(log, 'token revocation', error));
+  const stopRevocations = syncData && startRevocationRelay(syncData, { store, now, log, onError });
+  const stopMailRetries = startMailRetries({ store, queue, now, log });
+  const stopPruning = startPruning({
+    store,
+    keep: {
+      sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+      deadRowsRetentionMs: config.DBWRITER_DEAD_ROWS_KEPT_MS,
+      eventsRetentionMs: config.DBWRITER_EVENTS_KEPT_MS,
+    },
+    now,
+    log,
+  });
+  const { DBWRITER_BOUNCE_QUEUE_URL: queueUrl, DBWRITER_SES_REGION: region } = config;
+  const bounces =
+    queueUrl === undefined || region === undefined
+      ? undefined
+      : await readQueue({
+          queueUrl,
+          region,
+          log,
+          onMessage: (body) => handleBounceMessage(body, { store, now, log }),
+        });
+  if (config.DBWRITER_STORE !== 'sqlite') await openAtStart(store);
+  // Connect now instead of at the first write. The store logs a failure itself and retries later.
+  store
+    .ping()
+    .then(() => addStorageNode(store, config))
+    .catch(() => undefined);
+  return () =>
+    Promise.all([
+      stopPruning(),
+      stopMailRetries(),
+      stopRelay?.(),
+      stopJournal?.(),
+      stopRevocations?.(),
+      stopCleanup?.(),
+      stopConflicts?.(),
+      bounces?.stop(),
+    ]);
+}
+
+/**
+ * Registers the storage node of a single-host deployment if it is new, then removes any previous loopback node that has
+ * no users.
+ */
+async function addStorageNode(
+  store: Pick<Store, 'addNode' | 'nodesOf' | 'removeNode'>,
+  { DBWRITER_STORAGE_NODE: node, DBWRITER_STORAGE_NODE_CAPACITY: capacity }: DbwriterConfig,
+): Promise<void> {
+  if (node === undefined || (await store.addNode(SYNC_SERVICE, { node, capacity })) !== 'added') return;
+  for (const existing of await store.nodesOf(SYNC_SERVICE))
+    if (existing.node !== node && existing.load === 0 && existing.node.startsWith('http://127.0.0.1:'))
+      await store.removeNode(SYNC_SERVICE, existing.node);
+}
+
+function openStorageService(config: DbwriterConfig, log: Log) {
+  const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = config;
+  if (url === undefined || secret === undefined) return undefined;
+  const { client, close } = openStorageClient({
+    url,
+    secret,
+    authorityFile: config.DBWRITER_STORAGE_AUTHORITY_FILE,
+    log,
+  });
+  return { storage: client, node: config.DBWRITER_STORAGE_NODE ?? url, close };
+}
+
+/**
+ * Starts relaying account events. A SQL store needs a relay only for SNS, because it applies events to the
+ * token server's tables itself.
+ */
+async function startRelay(
+  config: DbwriterConfig,
+  { accountsHost, ...deps }: { store: Store; accountsHost: string; now: () => number; log: Log },
+) {
+  const { DBWRITER_EVENT_TOPIC_ARN: topicArn } = config;
+  if (topicArn === undefined && config.DBWRITER_STORE !== 'cassandra') return undefined;
+  const deliver =
+    topicArn === undefined
+      ? deliverToAssignments(deps.store, accountsHost)
+      : await deliverToTopic(topicArn, accountsHost);
+  return startEventRelay({ ...deps, deliver });
+}
+
+async function openTransport(config: DbwriterConfig) {
+  if (config.DBWRITER_MAIL_TRANSPORT === 'none') return NO_TRANSPORT;
+  const { DBWRITER_SMTP_HOST: host, DBWRITER_SMTP_PORT: port, DBWRITER_SMTP_TLS: tls = false } = config;
+  const { DBWRITER_SMTP_LOGIN_SECRET: secret, DBWRITER_SMTP_TLS_FIRST: tlsFirst = false } = config;
+  const login = secret === undefined ? undefined : await readJsonSecret(secret, smtpLogin);
+  if (config.DBWRITER_MAIL_TRANSPORT === 'smtp' && host !== undefined && port !== undefined)
+    return openSmtpTransport({ host, port, tls, tlsFirst, login, publicUrl: config.DBWRITER_PUBLIC_URL });
+  const { DBWRITER_SES_REGION: region } = config;
+  if (region === undefined) throw new RangeError('unreachable: the config schema requires SMTP or SES settings');
+  return openSesTransport({ region, configurationSet: config.DBWRITER_SES_CONFIGURATION_SET });
+}

@@ -1,0 +1,43 @@
+/** Hashes passwords on this process's libuv thread pool, through a queue that is fair to all clients. */
+
+import { stretchPassword } from '../../../domain/accounts/verifier.ts';
+import type { Log } from '../../../platform/log.ts';
+import { metricsOf } from '../../../platform/metrics.ts';
+import { ClientQueueFull, createWorkQueue, QueueFull } from '../../../platform/work-queue.ts';
+import { type Stretcher, StretcherBusy, TooManyHashes } from './client.ts';
+
+/** The fraction of the queue that one site (an IPv4 address or IPv6 /48) may fill. */
+const SITE_SHARE = 0.75;
+
+interface LocalStretcherOptions {
+  /** Concurrent hashes, of 64 MiB each. */
+  readonly threads: number;
+  readonly waitingMax: number;
+  readonly maxWaitMs: number;
+  readonly log: Log;
+}
+
+export function createLocalStretcher({ threads, waitingMax, maxWaitMs, log }: LocalStretcherOptions): Stretcher {
+  const waitingPerClientMax = Math.ceil(SITE_SHARE * waitingMax);
+  const queue = createWorkQueue({ runningMax: threads, waitingMax, waitingPerClientMax, maxWaitMs });
+  const removeGauge = metricsOf(log).gauge('stretching.waiting', queue.waiting);
+  return {
+    stretch: async ({ authPW, authSalt, verifierVersion, signal, site }) => {
+      const password = { authPW: Buffer.from(authPW, 'hex'), authSalt: Buffer.from(authSalt, 'hex'), verifierVersion };
+      const keys = await queue.run(() => stretchPassword(password), signal, site).catch(throwStretcherError);
+      return {
+        authSalt,
+        verifierVersion,
+        verifyHash: keys.verifyHash.toString('hex'),
+        wrapwrapKey: keys.wrapwrapKey.toString('hex'),
+      };
+    },
+    isUp: async () => true,
+    close: async () => removeGauge(),
+  };
+}
+
+function throwStretcherError(error: unknown): never {
+  if (error instanceof ClientQueueFull) throw new TooManyHashes(error.message);
+  throw error instanceof QueueFull ? new StretcherBusy(error.message) : error;
+}
