@@ -45,6 +45,8 @@ interface TestBoxOptions {
   readonly parameters?: readonly string[];
   /** Configures the box through environment variables instead of `parameters`. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** Additional environment variables, other than settings. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** Reuses the data directory of an earlier box. */
   readonly dataFolder?: string;
   /** Stores data on a tmpfs, for tests that tolerate no 503. A busy disk can stall a write beyond the call timeout. */
@@ -78,7 +80,7 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   const boxVariables = variables && { BOX_DATA_FOLDER: folder, BOX_PORT: '0', BOX_MAIL_PORT: '0', ...variables };
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/start.ts', ...args], {
     cwd: ROOT,
-    env: { ...process.env, ...boxVariables },
+    env: { ...process.env, ...options.environment, ...boxVariables },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const output = { out: '', all: '' };

@@ -11,6 +11,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { httpGet } from '../../../app/box/health-checks.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { descendantProcesses, signalProcess } from '../../support/processes.ts';
@@ -24,10 +25,10 @@ const PASSWORD = 'a password of the box';
 const address = () => `box-${randomBytes(6).toString('hex')}@example.org`;
 const clientOf = ({ accountsUrl }: TestBox) => createAccountsClient({ url: accountsUrl });
 
-describe('a box on its first start', () => {
+describe('a box with separate processes on its first start', () => {
   let box: TestBox;
   beforeAll(async () => {
-    box = await startBox();
+    box = await startBox({ parameters: ['--separate-processes'] });
   }, START_MS);
   afterAll(async () => {
     await box?.stop();
@@ -118,7 +119,7 @@ describe('a box on its first start', () => {
       const documentBefore = await clientOf(first).supportDocument();
       const processes = await first.processes();
       await first.kill();
-      box = await startBox({ dataFolder: first.dataFolder, parameters: ['--port', port] });
+      box = await startBox({ dataFolder: first.dataFolder, parameters: ['--port', port, '--separate-processes'] });
       expect(box.accountsUrl).toBe(first.accountsUrl);
       // The storage URL must not change, because issued tokens contain it.
       expect(box.storageUrl).toBe(first.storageUrl);
@@ -157,18 +158,39 @@ describe('a box on a terminal with --listen', () => {
     });
     terminal = spawned;
     ended = new Promise((resolve) => spawned.once('close', resolve));
-    await eventually(async () => expect(printed).toMatch(/^ready .* ms/m));
+    await eventually(async () => expect(printed).toContain('Press Ctrl-C'));
   }, 2 * START_MS);
   afterAll(() => {
     terminal.kill('SIGKILL');
   });
 
-  test('pretty-prints its log', () => expect(stripVTControlCharacters(printed)).toMatch(/INFO: keysigner: listening/));
+  const urlAfter = (label: string) => new RegExp(`${label} +(\\S+)`).exec(printed)?.[1] ?? '';
+
+  test('prints only a summary, and writes the routine lines to the log files', async () => {
+    expect(printed.trim().split('\r\n')).toEqual([
+      `picl-idp is ready at ${urlAfter('ready at')}`,
+      '',
+      `  Data     ${folder}`,
+      `  Logs     ${folder}/logs`,
+      `  Email    ${urlAfter('Email')}`,
+      expect.stringContaining(`  Trust    ${folder}/https/authority.pem (Firefox: `),
+      `  Devices  ${urlAfter('ready at')}/connect_another_device`,
+      `  Next     npx picl-idp firefox --data ${folder}`,
+      '',
+      'Press Ctrl-C to stop it.',
+    ]);
+    const [file = ''] = await readdir(join(folder, 'logs'));
+    expect(await readFile(join(folder, 'logs', file), 'utf8')).toMatch(/"service":"keysigner".*"listening"/);
+  });
+
+  test('pretty-prints later lines', async () => {
+    await httpGet(`${urlAfter('ready at')}/nothing`, await readFile(join(folder, 'https/authority.pem'), 'utf8'));
+    await eventually(() => expect(stripVTControlCharacters(printed)).toMatch(/INFO: webhead: refused a request/));
+  });
 
   test('serves clients and the inbox only on the given address', async () => {
-    const [, accountsUrl = '', mailUrl = ''] = /^ready (\S+) (\S+) in/m.exec(printed) ?? [];
-    const [, tokensUrl = ''] = /^tokens (\S+)/m.exec(printed) ?? [];
-    for (const url of [accountsUrl, mailUrl, tokensUrl]) expect(new URL(url).hostname).toBe('127.0.0.2');
+    const mailUrl = urlAfter('Email');
+    for (const url of [urlAfter('ready at'), mailUrl]) expect(new URL(url).hostname).toBe('127.0.0.2');
     expect((await fetch(`${mailUrl}/__lbheartbeat__`)).status).toBe(200);
     const certificate = new X509Certificate(await readFile(join(folder, 'https/certificate.pem')));
     expect(certificate.checkIP('127.0.0.2')).toBe('127.0.0.2');
@@ -182,7 +204,6 @@ describe('a box on a terminal with --listen', () => {
     'exits with 0 on SIGTERM and leaves no processes',
     async () => {
       const processes = await descendantProcesses(terminal.pid ?? 0);
-      expect(processes.length).toBeGreaterThanOrEqual(8);
       const box = processes.find(({ command }) => /node.*\/box\.js/.test(command));
       signalProcess(box?.pid, 'SIGTERM');
       expect(await ended).toBe(0);
@@ -256,7 +277,7 @@ describe('the command line', () => {
       });
       try {
         expect(box.accountsUrl).toBe('https://accounts.example.org');
-        const port = /"service":"webhead-primary".*"port":(\d+)/.exec(box.logs())?.[1];
+        const port = /"service":"webhead".*"port":(\d+)/.exec(box.logs())?.[1];
         const response = await fetch(`http://127.0.0.1:${port}/v1/account/create`, {
           method: 'POST',
           headers: { 'content-type': 'application/json' },

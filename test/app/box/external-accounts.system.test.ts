@@ -50,8 +50,8 @@ const upload = async (id: string, payload: string) => uploadTab((await requestTo
 const download = async () => downloadTab((await requestToken(ANA)).body, 'a');
 
 test('runs only three services, prints one preference, and asks the accounts service only for its keys', async () => {
-  const programs = (await box.processes()).map(({ command }) => /(\w[\w-]*)\.js/.exec(command)?.[1]);
-  expect(programs.toSorted()).toEqual(['dbwriter', 'syncstorage', 'tokenserver']);
+  const services = [...box.logs().matchAll(/"service":"([\w-]+)".*"msg":"listening"/g)].map(([, name]) => name);
+  expect(services.toSorted()).toEqual(['dbwriter', 'syncstorage', 'tokenserver']);
   expect(box.printed()).toContain(`firefox services.sync.tokenServerURI=${box.tokensUrl}\n`);
   expect(await (await fetch(`${box.accountsUrl}/__heartbeat__`)).json()).toEqual({});
   expect((await fetch(`${box.accountsUrl}/v1/account/create`, { method: 'POST' })).status).toBe(404);

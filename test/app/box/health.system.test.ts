@@ -46,10 +46,13 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-async function startBox(env: Readonly<Record<string, string>>): Promise<void> {
+async function startBox(env: Readonly<Record<string, string>>, form: readonly string[] = []): Promise<void> {
   const data = join(folder, 'data');
   const options = `--production --url https://localhost:${ports.proxy} --data ${data} --port ${ports.accounts} --token-port ${ports.tokens} --storage-port ${ports.storage} --smtp 127.0.0.1:${ports.smtp} --sender accounts@example.org`;
-  box = await runAsService(options.split(' '), { env, wrapper: ['unshare', '--mount', 'sh', '-c', SMALL_DISK, data] });
+  box = await runAsService([...options.split(' '), ...form], {
+    env,
+    wrapper: ['unshare', '--mount', 'sh', '-c', SMALL_DISK, data],
+  });
   if (box.url === undefined) throw new Error(box.output());
 }
 
@@ -74,8 +77,11 @@ async function untilFailing(check: string): Promise<void> {
   expect((await fetch(`http://127.0.0.1:${ports.accounts}/__lbheartbeat__`)).status).toBe(200);
 }
 
-describe("a box that trusts the proxy's CA", () => {
-  beforeAll(() => startBox({ NODE_EXTRA_CA_CERTS: certificate.authorityFile }));
+describe.each([
+  ['one process', []],
+  ['separate processes', ['--processes', '1']],
+])("a box that trusts the proxy's CA, in %s", (_name, form) => {
+  beforeAll(() => startBox({ NODE_EXTRA_CA_CERTS: certificate.authorityFile }, form));
   afterAll(() => box.stop());
 
   test('passes all checks', async () => {
@@ -83,18 +89,19 @@ describe("a box that trusts the proxy's CA", () => {
     expect(CHECKS.map((_, index) => runCheck(index).status)).toEqual([0, 0, 0]);
   });
 
-  test.each([
-    ['storage', 'syncstorage'],
-    ['tokenserver', 'tokenserver'],
-    ['keysigner', 'keysigner'],
-    ['dbwriter', 'dbwriter'],
-  ])('fails the check %s while that service hangs', async (check, program) => {
-    const child = (await descendantProcesses(box.pid)).find(({ command }) => command.includes(`/${program}.js`));
-    if (child === undefined) throw new Error(`${program} does not run`);
-    process.kill(child.pid, 'SIGSTOP');
-    await untilFailing(check).finally(() => process.kill(child.pid, 'SIGCONT'));
-    await untilHealthy();
-  });
+  if (form.length > 0)
+    test.each([
+      ['storage', 'syncstorage'],
+      ['tokenserver', 'tokenserver'],
+      ['keysigner', 'keysigner'],
+      ['dbwriter', 'dbwriter'],
+    ])('fails the check %s while that service hangs', async (check, program) => {
+      const child = (await descendantProcesses(box.pid)).find(({ command }) => command.includes(`/${program}.js`));
+      if (child === undefined) throw new Error(`${program} does not run`);
+      process.kill(child.pid, 'SIGSTOP');
+      await untilFailing(check).finally(() => process.kill(child.pid, 'SIGCONT'));
+      await untilHealthy();
+    });
 
   test('fails while the disk is full', async () => {
     expect(() => writeFileSync(dataFile('filler'), Buffer.alloc(32 * 2 ** 20))).toThrow('ENOSPC');
@@ -145,8 +152,11 @@ describe("a box that does not trust the proxy's CA", () => {
   beforeAll(() => startBox({}));
   afterAll(() => box.stop());
 
-  test('fails the check public-url, and logs the fix', async () => {
-    await untilFailing('public-url');
-    expect(box.output()).toMatch(/its certificate is not trusted .*NODE_EXTRA_CA_CERTS/);
+  test('is healthy, and logs a warning with the fix', async () => {
+    await untilHealthy();
+    await until('the warning', () =>
+      /"level":40.*its certificate is not trusted .*NODE_EXTRA_CA_CERTS/.test(box.output()),
+    );
+    expect(runCheck(0).stdout).toBe('{}');
   });
 });

@@ -1,4 +1,4 @@
-/** Syncs two real Firefox instances through one reverse proxy that routes to all services by path, as in the docs. */
+/** Syncs two real Firefox instances through one reverse proxy that routes to the three ports by path, as older guides did. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { startBox, type TestBox } from '../../support/box.ts';
@@ -21,7 +21,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
       const [, port] = new RegExp(`"service":"${service}".*"port":(\\d+)`).exec(box.logs()) ?? [];
       return `http://127.0.0.1:${port}`;
     };
-    proxy.target = addressOf('webhead-primary');
+    proxy.target = addressOf('webhead');
     proxy.targetsBelow.set('/1.0/', addressOf('tokenserver')).set('/1.5/', addressOf('syncstorage'));
   }, STEP_MS);
   afterAll(async () => {

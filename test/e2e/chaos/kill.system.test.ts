@@ -22,7 +22,7 @@ const TEST_TIMEOUT_MS = 600_000;
 test(
   `no acknowledged write is lost after ${KILLS} random process kills`,
   async () => {
-    let box = await startBox();
+    let box = await startBox({ parameters: ['--separate-processes'] });
     const { accountsUrl, dataFolder } = box;
     const { port } = new URL(accountsUrl);
     const workload = await startWorkload(accountsUrl, { renamers: RENAMERS });
@@ -36,7 +36,7 @@ test(
         if (kill === KILLS) await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
         if (kill % BOX_KILLED_EVERY === 0) {
           await box.kill();
-          box = await startBox({ dataFolder, parameters: ['--port', port] });
+          box = await startBox({ dataFolder, parameters: ['--port', port, '--separate-processes'] });
           killed['box'] = (killed['box'] ?? 0) + 1;
         } else {
           const name = await killOne(box, killed, random);

@@ -22,7 +22,7 @@ let email: string;
 let sessionToken: string;
 let deviceId: string;
 beforeAll(async () => {
-  box = await startBox({ isInMemory: true });
+  box = await startBox({ isInMemory: true, parameters: ['--separate-processes'] });
   client = createAccountsClient({ url: box.accountsUrl, retriesMax: 0 });
   email = `${randomBytes(6).toString('hex')}@example.org`;
   // On a busy host, the first password hash may time out in the queue.

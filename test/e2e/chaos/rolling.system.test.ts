@@ -19,7 +19,7 @@ const CLIENTS = 8;
 
 let box: TestBox;
 beforeAll(async () => {
-  box = await startBox({ isInMemory: true });
+  box = await startBox({ isInMemory: true, parameters: ['--separate-processes'] });
 }, TEST_TIMEOUT_MS);
 afterAll(async () => {
   await box?.stop();

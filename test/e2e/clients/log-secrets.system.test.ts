@@ -19,7 +19,7 @@ const AUTH_PW = 'ab'.repeat(32);
 
 let box: TestBox;
 beforeAll(async () => {
-  box = await startBox();
+  box = await startBox({ parameters: ['--separate-processes'] });
 }, STEP_MS);
 afterAll(async () => {
   await box?.stop();

@@ -24,7 +24,7 @@ export async function runAsService(
   parameters: readonly string[],
   { wrapper = [], env = {} }: ServiceOptions = {},
 ): Promise<ServiceRun> {
-  const start = [process.execPath, '--disable-warning=ExperimentalWarning', 'cli/start.ts', '--processes', '1'];
+  const start = [process.execPath, '--disable-warning=ExperimentalWarning', 'cli/start.ts'];
   const [command = '', ...rest] = [...wrapper, ...start, ...parameters];
   const child = spawn(command, rest, { env: { PATH: process.env['PATH'], ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';

@@ -39,6 +39,13 @@ const DAMAGES: readonly [name: string, damage: (path: string) => void, appliesTo
 
 export function describeDamage(mode: 'local' | 'external'): void {
   jest.setTimeout(1_800_000);
+  describe('one process', () => describeForm(mode, []));
+  describe('separate processes', () =>
+    describeForm(mode, mode === 'local' ? ['--processes', '1'] : ['--separate-processes']));
+}
+
+/** @param form the options that choose the number of processes */
+function describeForm(mode: 'local' | 'external', form: readonly string[]): void {
   let accounts: AccountsStandIn;
   let server: Server;
   let run: Run | undefined;
@@ -127,7 +134,7 @@ export function describeDamage(mode: 'local' | 'external'): void {
 
   beforeAll(async () => {
     accounts = await startAccountsStandIn();
-    server = await prepareServer(mode === 'local' ? ['--processes', '1'] : ['--accounts', accounts.url]);
+    server = await prepareServer(mode === 'local' ? form : [...form, '--accounts', accounts.url]);
     const first = await startUntilReady();
     if (mode === 'local') {
       const client = createAccountsClient({ url: server.url });

@@ -1,0 +1,194 @@
+/** Tests that a box behaves the same in one process and in separate processes, with all traffic on its main port. */
+
+import { once } from 'node:events';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+// @ts-expect-error it has no types
+import { client as hawk } from '@hapi/hawk';
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { Agent, request } from 'undici';
+import { findPorts } from '../../../app/box/ports.ts';
+import { type AccountsClient, createAccountsClient } from '../../../app/client/client.ts';
+import { findAccess } from '../../releases/users.ts';
+import { startAccountsStandIn } from '../../support/accounts-stand-in.ts';
+import { startBox, type TestBox } from '../../support/box.ts';
+import { keyIdAt } from '../../support/sync-requests.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { until } from '../../support/until.ts';
+
+jest.setTimeout(120_000);
+
+const ANA = { email: 'ana@example.org', password: 'a long password', preVerified: true };
+const FORMS: [string, string[]][] = [
+  ['one process', []],
+  ['separate processes', ['--separate-processes']],
+];
+
+let ports: Record<'main' | 'metrics' | 'unused' | 'storage', number>;
+let box: TestBox;
+/** An outbound proxy that no request may use. */
+const proxied: string[] = [];
+const outboundProxy = createServer(({ url = '' }, response) => response.end(String(proxied.push(url))));
+outboundProxy.on('connect', ({ url = '' }, socket) => socket.end(String(proxied.push(url))));
+
+beforeAll(async () => {
+  ports = await findPorts({ main: 0, metrics: 0, unused: 0, storage: 0 });
+  await once(outboundProxy.listen(0, '127.0.0.1'), 'listening');
+});
+afterEach(() => box?.stop({ keepData: true }));
+afterAll(() => void outboundProxy.close());
+
+async function start(dataFolder: string, parameters: readonly string[], environment = {}): Promise<void> {
+  const proxy = `http://127.0.0.1:${(outboundProxy.address() as AddressInfo).port}`;
+  const variables = { HTTP_PROXY: proxy, HTTPS_PROXY: proxy, NODE_USE_ENV_PROXY: '1', NO_PROXY: '', no_proxy: '' };
+  box = await startBox({
+    dataFolder,
+    parameters: ['--port', String(ports.main), '--no-mail', ...parameters],
+    environment: { ...variables, http_proxy: proxy, https_proxy: proxy, ...environment },
+  });
+}
+
+/** Sends every request to the main port, whatever its URL, as a proxy with one rule does. */
+const viaMainPort = (async (url: string, { method, headers, body }: RequestInit = {}) => {
+  const { pathname, search } = new URL(url);
+  const ca = box.certificate && readFileSync(join(box.dataFolder, 'https/authority.pem'));
+  const dispatcher = new Agent({ connect: { ca } });
+  const target = `${ca ? 'https' : 'http'}://127.0.0.1:${ports.main}${pathname}${search}`;
+  const response = await request(target, { dispatcher, method, headers: new Headers(headers), body: body as string });
+  const init = { status: response.statusCode, headers: response.headers as Record<string, string> };
+  return new Response(await response.body.text().finally(() => dispatcher.destroy()), init);
+}) as typeof fetch;
+
+async function openStorage(accessToken: string, rotated = 1_700_000_000_000) {
+  const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': keyIdAt(rotated) };
+  const response = await viaMainPort(box.tokensUrl, { headers });
+  expect(response.status).toBe(200);
+  const { id, key, api_endpoint } = (await response.json()) as Record<string, string>;
+  const send = (method: string, body?: string) => {
+    const url = `${api_endpoint}/storage/tabs/a`;
+    const { header } = hawk.header(url, method, { credentials: { id, key, algorithm: 'sha256' } });
+    return viaMainPort(url, { method, body, headers: { authorization: header, 'content-type': 'application/json' } });
+  };
+  return {
+    upload: async (payload: string) => (await send('PUT', JSON.stringify({ payload }))).status,
+    download: async () => ((await (await send('GET')).json()) as { payload?: string }).payload,
+  };
+}
+
+const accountsClient = () => createAccountsClient({ url: box.accountsUrl, fetch: viaMainPort });
+
+async function openStorageOf(client: AccountsClient, sessionToken: string) {
+  const { accessToken, rotated } = await findAccess(client, sessionToken);
+  return openStorage(accessToken, rotated);
+}
+
+test('a user syncs without a route to the public URL, and the operator switches forms at any restart', async () => {
+  const folder = tempDir();
+  const url = `https://127.0.0.1:${ports.unused}/sync`;
+  const payload = 'x'.repeat(2_000_000);
+  let sessionToken: string | undefined;
+  let previous: string | undefined;
+  for (const [name, form] of [...FORMS, ...FORMS.slice(0, 1)]) {
+    await start(folder, [...form, '--url', url, '--metrics-port', String(ports.metrics)]);
+    const hasChildren = (await box.processes()).some(({ command }) => command.includes('.js'));
+    expect(hasChildren).toBe(form.length > 0);
+    sessionToken ??= (await accountsClient().createAccount(ANA)).sessionToken;
+    const storage = await openStorageOf(accountsClient(), sessionToken);
+    expect(await storage.download()).toBe(previous);
+    previous = name + payload;
+    expect(await storage.upload(previous)).toBe(200);
+
+    expect(await (await viaMainPort(`${url}/__heartbeat__`)).json()).toEqual({});
+    await until('the warning', () => /"level":40.*"unwell":"public-url".*ECONNREFUSED/.test(box.logs()));
+
+    const readCounts = async () => {
+      const metrics = await (await fetch(`http://127.0.0.1:${ports.metrics}/metrics`)).text();
+      return metrics.match(/^picl_idp_http_requests_total.*("PUT"|\/1\.0\/|unmatched).*/gm)?.sort() ?? [];
+    };
+    await until('the metrics', async () => (await readCounts()).length >= 2, { everyMs: 200 });
+    expect(await readCounts()).toEqual([
+      'picl_idp_http_requests_total{service="syncstorage",method="PUT",route="/sync/1.5/:uid/storage/:collection/:id",status="200"} 1',
+      'picl_idp_http_requests_total{service="tokenserver",method="GET",route="/sync/1.0/:application/:version",status="200"} 1',
+    ]);
+    expect(await box.stop({ keepData: true })).toBe(0);
+    const figures = box
+      .logs()
+      .match(/^.*"token\.issued".*$/gm)
+      ?.map((line) => JSON.parse(line));
+    expect(figures).toMatchObject([{ service: 'tokenserver', figures: { 'token.issued': 1, 'requests.2xx': 1 } }]);
+  }
+  expect(proxied).toEqual([]);
+});
+
+describe.each(FORMS)('in %s', (_name, form) => {
+  test('the services trust each other with --https', async () => {
+    const storageOptions = [
+      '--storage-port',
+      String(ports.storage),
+      '--storage-url',
+      `https://127.0.0.1:${ports.storage}`,
+    ];
+    await start(tempDir(), [...form, '--https', ...storageOptions]);
+    const client = accountsClient();
+    const { sessionToken } = await client.createAccount(ANA);
+    const storage = await openStorageOf(client, sessionToken);
+    expect(await storage.upload('a tab')).toBe(200);
+    // This needs a call from the dbwriter to the storage service.
+    await client.destroyAccount(ANA);
+    await until('the revocation', async () => (await storage.upload('a tab')) === 401, { everyMs: 200 });
+    expect(proxied).toEqual([]);
+  });
+
+  test('the main port serves Sync with external accounts', async () => {
+    const accounts = await startAccountsStandIn();
+    try {
+      await start(tempDir(), [...form, '--accounts', accounts.url, '--sign-up', 'open']);
+      const storage = await openStorage(await accounts.sign('a0'.repeat(16)));
+      expect([await storage.upload('a tab'), await storage.download()]).toEqual([200, 'a tab']);
+      expect(proxied).toEqual([]);
+    } finally {
+      accounts.stop();
+    }
+  });
+});
+
+describe('one process', () => {
+  test('keeps its SQLite locks through health checks', async () => {
+    const folder = tempDir();
+    await start(folder, []);
+    expect((await viaMainPort(`${box.accountsUrl}/__heartbeat__`)).status).toBe(200);
+    const locks = readFileSync('/proc/locks', 'utf8');
+    const isLocked = (name: string) => new RegExp(` ${box.pid} \\S+:${statSync(join(folder, name)).ino} `).test(locks);
+    const files = ['accounts.sqlite', 'accounts.sqlite-shm', 'records.sqlite', 'records.sqlite-shm'];
+    expect(files.filter(isLocked)).toEqual(files);
+  });
+
+  test('exits with 1 after an uncaught error, and has lost no acknowledged write', async () => {
+    const folder = tempDir();
+    const fault = join(tempDir(), 'fault.cjs');
+    writeFileSync(fault, "process.on('SIGUSR2', () => { throw new Error('a bug'); });");
+    await start(folder, [], { NODE_OPTIONS: `--require ${fault}` });
+    const { sessionToken } = await accountsClient().createAccount(ANA);
+    expect(await (await openStorageOf(accountsClient(), sessionToken)).upload('a tab')).toBe(200);
+    process.kill(box.pid, 'SIGUSR2');
+    await until('the log line', () => /"level":60.*a bug.*exiting after an unhandled error/.test(box.logs()));
+    expect(await box.stop({ keepData: true })).toBe(1);
+    await start(folder, []);
+    expect(await (await openStorageOf(accountsClient(), sessionToken)).download()).toBe('a tab');
+  });
+
+  test("warns if --url is the storage service's own port, where Firefox would find no token server", async () => {
+    const accounts = await startAccountsStandIn();
+    try {
+      const url = `http://127.0.0.1:${ports.storage}`;
+      await start(tempDir(), ['--accounts', accounts.url, '--url', url, '--storage-port', String(ports.storage)]);
+      await viaMainPort(`${url}/__heartbeat__`);
+      const warning = 'status 404 is not from the token server; forward every path to the main port (--port)';
+      await until('the warning', () => box.logs().includes(warning));
+    } finally {
+      accounts.stop();
+    }
+  });
+});
