@@ -81,7 +81,9 @@ export async function openFolderSecrets(
   const problems = (await findSecretProblems(folder, dataPath)).filter(({ stopsStart }) => stopsStart);
   if (problems.length > 0) throw new SecretUnavailable(problems.map(({ message }) => message).join('\n'));
   const missing = secrets.filter(({ isMissing }) => isMissing);
-  for (const { path, create } of missing) await readOrCreateSecret(path, create);
+  // Generating an RSA key takes long, so the two key sets are generated at the same time.
+  const values = await Promise.all(missing.map(({ create }) => create()));
+  for (const [index, { path }] of missing.entries()) await readOrCreateSecret(path, () => values[index]);
   return {
     references: Object.fromEntries(secrets.map(({ name, path }) => [name, `file:${path}`])) as SecretReferences,
     created: missing.map(({ path }) => path),
