@@ -4,13 +4,15 @@ import type { Child } from '../platform/child.ts';
 import type { Log } from '../platform/log.ts';
 
 export const EXIT_FAILURE = 1;
+/** Ctrl-C arrives twice under npm: from the terminal, and forwarded. Only a later signal aborts the shutdown. */
+const REPEATED_SIGNAL_MS = 1000;
 
 /** A service, child process or job. */
 export type Stoppable = Pick<Child, 'stop'> & Partial<Pick<Child, 'expectExit'>>;
 
 export interface Shutdown {
   hasBegun(): boolean;
-  /** Stops everything in reverse start order, then exits. A second call exits immediately. */
+  /** Stops everything in reverse start order, then exits. A later call exits immediately. */
   exit(code: number): Promise<void>;
 }
 
@@ -20,14 +22,22 @@ export interface Shutdown {
  * @param release runs last
  */
 export function createShutdown(children: readonly Stoppable[], log: Log, release: () => Promise<void>): Shutdown {
-  let hasBegun = false;
+  let begunAt: number | undefined;
   const exit = async (code: number) => {
-    if (hasBegun) process.exit(EXIT_FAILURE);
-    hasBegun = true;
+    if (begunAt !== undefined) {
+      if (performance.now() - begunAt > REPEATED_SIGNAL_MS) process.exit(EXIT_FAILURE);
+      return;
+    }
+    begunAt = performance.now();
+    let exitCode = code;
     for (const child of children) child.expectExit?.();
-    for (const child of children.toReversed()) await child.stop();
+    for (const child of children.toReversed())
+      await child.stop().catch((err: unknown) => {
+        log.error({ err }, 'stop failed');
+        exitCode ||= EXIT_FAILURE;
+      });
     await release();
-    process.exit(code);
+    process.exit(exitCode);
   };
   // Exit at once, because the state is unknown. Acknowledged writes are already durable, and child processes exit with
   // their parent.
@@ -37,5 +47,5 @@ export function createShutdown(children: readonly Stoppable[], log: Log, release
   };
   process.on('uncaughtException', fail).on('unhandledRejection', fail);
   process.on('SIGTERM', () => void exit(0)).on('SIGINT', () => void exit(0));
-  return { hasBegun: () => hasBegun, exit };
+  return { hasBegun: () => begunAt !== undefined, exit };
 }
