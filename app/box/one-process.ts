@@ -12,7 +12,7 @@ import { summarizeSuppressedLines } from '../platform/log-limit.ts';
 import { logMetrics } from '../platform/metrics.ts';
 import { pathPrefixOf } from '../platform/path-prefix.ts';
 import { enableRequestReports } from '../platform/prometheus.ts';
-import { limitPublicConnections, type PortSharing } from '../platform/shared-port.ts';
+import type { PortSharing } from '../platform/shared-port.ts';
 import type { RoleRunner, RunnerContext } from './role-runner.ts';
 import type { Role } from './roles.ts';
 
@@ -38,7 +38,6 @@ export function createRoleRunner({ plan, output, collectMetrics }: RunnerContext
     tokenserver: async (context) => {
       const { startTokenserver } = await import('../services/tokenserver/start.ts');
       tokenserver = await startTokenserver(context);
-      limitPublicConnections(tokenserver.app.server, context.log);
       return tokenserver;
     },
     webhead: (context) => startWebheadWithStretcher(context, sharingOf(context.log)),

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { localUrlHost } from '../platform/addresses.ts';
 import { DAY_MS } from '../platform/durations.ts';
 import { pathPrefixOf } from '../platform/path-prefix.ts';
+import { PUBLIC_CONNECTIONS_MAX } from '../platform/public-port.ts';
 import { MYSQL_DEFAULTS } from '../storage/settings.ts';
 import { type BuiltInStorage, resolveStorageNode, storageListenHost, storageQuotaOf } from './built-in-storage.ts';
 import type { CassandraConnection } from './cassandra/cluster.ts';
@@ -319,6 +320,7 @@ function tokenserverSettings(context: RoleContext, tokenUrl: string) {
     TOKENSERVER_CALL_MS_MAX: callTimeoutMs(context),
     TOKENSERVER_SIGNING_SECRET: data.secrets.tokenSigning,
     ...authenticationSettings(context),
+    TOKENSERVER_CONNECTIONS_MAX: PUBLIC_CONNECTIONS_MAX,
     TOKENSERVER_DRAIN_MS: 0,
     ...inDevelopment(config, { TOKENSERVER_ENVIRONMENT: 'development' }),
     ...(config.BOX_LOADTEST === true ? { TOKENSERVER_LOADTEST_KEY: 'well-known' } : {}),

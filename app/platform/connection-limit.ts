@@ -10,7 +10,7 @@ export const STALLED_MS = 60_000;
 /**
  * The maximum number of request headers. Firefox sends about 10, and a proxy adds a few. Further headers are ignored.
  */
-const HEADERS_MAX = 100;
+export const HEADERS_MAX = 100;
 /**
  * The maximum number of pipelined requests. Neither Firefox nor proxies pipeline. Without a limit, Node would queue
  * thousands of responses for a client that never reads them.

@@ -8,14 +8,13 @@ import { pipeline } from 'node:stream';
 import { withoutBrackets } from './addresses.ts';
 import type { Log } from './log.ts';
 import { limitedLog } from './log-limit.ts';
-import type { PortSharing } from './shared-port.ts';
+import { type PortSharing, respondUnavailable } from './shared-port.ts';
 
 /** The box passes the {@link Forwarding} to the webhead in this variable, as JSON. */
 export const FORWARDING_VARIABLE = 'BOX_FORWARDING';
-/** Without `Retry-After`, Firefox backs off for up to 30 minutes after a 503. */
-const RETRY_AFTER_SECONDS = '10';
 /** The limit on the main port's connections bounds the others. An idle one closes before the service would close it. */
 const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 32, timeout: 50_000 };
+const HOP_BY_HOP_HEADERS = new Set(['connection', 'keep-alive', 'expect', 'upgrade', 'te', 'trailer']);
 
 export interface Forwarding {
   /** The origin at which the service listens, or undefined if the box does not run it. */
@@ -42,7 +41,7 @@ function createForwarder(origin: URL, ca: Buffer | undefined, log: Log): Request
   // Without a server name, Node would expect a certificate for the client's Host header.
   const tls = { ca, servername: isIP(host) === 0 ? host : '' };
   const agent = protocol === 'https:' ? new TlsAgent({ ...AGENT_OPTIONS, ...tls }) : new Agent(AGENT_OPTIONS);
-  return (request, response) => {
+  const forward: RequestListener = (request, response) => {
     const { method, url: path } = request;
     const headers = endToEndHeaders(request.headers);
     const forwarded = sendRequest({ protocol, host, port, agent, method, path, headers });
@@ -57,8 +56,7 @@ function createForwarder(origin: URL, ca: Buffer | undefined, log: Log): Request
     forwarded.on('error', ({ code }: NodeJS.ErrnoException) => {
       if (response.headersSent || response.destroyed) return;
       limitedLog(log, `${port} ${code}`).warn({ port: Number(port), code }, 'returned 503: cannot forward a request');
-      response.writeHead(503, { 'content-type': 'application/json', 'retry-after': RETRY_AFTER_SECONDS });
-      response.end('{"status":"error"}');
+      respondUnavailable(request, response);
     });
     response.on('close', () => {
       if (response.writableFinished && forwarded.writableEnded) return;
@@ -71,9 +69,16 @@ function createForwarder(origin: URL, ca: Buffer | undefined, log: Log): Request
     forwarded.flushHeaders();
     request.pipe(forwarded);
   };
+  return (request, response) => {
+    try {
+      forward(request, response);
+    } catch {
+      // Node's client is stricter than its server, and throws on what it cannot send.
+      response.writeHead(400, { connection: 'close' }).end();
+    }
+  };
 }
 
 function endToEndHeaders(headers: IncomingHttpHeaders): IncomingHttpHeaders {
-  const { connection: _connection, 'keep-alive': _keepAlive, expect: _expect, upgrade: _upgrade, ...others } = headers;
-  return others;
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => !HOP_BY_HOP_HEADERS.has(name)));
 }

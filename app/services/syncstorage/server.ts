@@ -7,7 +7,7 @@ import { portOf, verifyHawkMac } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
-import { UPLOAD_TIMEOUT_MS } from '../../platform/shared-port.ts';
+import { UPLOAD_TIMEOUT_MS, WIPE_ON_404_PATHS } from '../../platform/shared-port.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { createConflicts } from './conflicts.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
@@ -22,11 +22,6 @@ import { registerUserRoutes } from './user-routes.ts';
 
 /** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
 const RETRY_AFTER_SECONDS = 10;
-/**
- * Paths for which a 404 makes clients wipe their server data. A request for such a path matches no route only if a
- * proxy has rewritten the path. The service then responds with 503 instead of 404.
- */
-const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
 

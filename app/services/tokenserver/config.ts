@@ -42,6 +42,9 @@ export const TOKENSERVER_SETTINGS = z
       ),
     ...serviceSettings('TOKENSERVER'),
     TOKENSERVER_PUBLIC_URL: httpUrl.describe('URL that clients use; its origin is the required assertion audience'),
+    TOKENSERVER_CONNECTIONS_MAX: integerFrom(1, 65_536)
+      .optional()
+      .describe('open connections, beyond which idle ones are closed; unlimited if unset, as behind a load balancer'),
     ...storeSettings('TOKENSERVER'),
     ...replicaSettings('TOKENSERVER'),
     TOKENSERVER_DBWRITER_URL: httpUrl.describe("URL of this region's dbwriters"),

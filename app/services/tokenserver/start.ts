@@ -16,6 +16,7 @@ import type { HttpService, ServiceContext } from '../../platform/lifecycle.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Count, metricsOf } from '../../platform/metrics.ts';
 import { createOutboundAgent } from '../../platform/outbound-proxy.ts';
+import { guardPort } from '../../platform/public-port.ts';
 import { readQueue } from '../../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
 import { ASSIGNMENT_COMMANDS, type AssignmentWriter } from '../../storage/commands/table.ts';
@@ -99,6 +100,9 @@ export async function startTokenserver({ log, environment }: ServiceContext): Pr
     publicUrl: config.TOKENSERVER_PUBLIC_URL,
     tls: tlsFiles(config.TOKENSERVER_TLS_CERTIFICATE_FILE, config.TOKENSERVER_TLS_PRIVATE_KEY_FILE),
   });
+  const { TOKENSERVER_CONNECTIONS_MAX: connectionsMax } = config;
+  if (connectionsMax !== undefined)
+    app.server.prependListener('request', guardPort(app.server, log, connectionsMax).watchRequest);
   await addWebHook(app, config, { writer, usersHost, agent: agents.trusted });
   const events = await readEvents(config, { writer, usersHost, log });
   if (config.TOKENSERVER_STORE !== 'sqlite') await openAtStart(reader);

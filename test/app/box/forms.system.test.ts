@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 // @ts-expect-error it has no types
 import { client as hawk } from '@hapi/hawk';
@@ -141,6 +141,25 @@ describe.each(FORMS)('in %s', (_name, form) => {
     expect(proxied).toEqual([]);
   });
 
+  test('the main port and the token port each close the idle connections beyond their limit', async () => {
+    await start(tempDir(), form.length > 0 ? ['--processes', '1'] : []);
+    for (const url of [box.accountsUrl, box.tokensUrl]) {
+      const sockets: Socket[] = [];
+      for (let count = 0; count < 1030; count += 1) {
+        const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => undefined);
+        sockets.push(socket.resume());
+        await once(socket, 'connect');
+      }
+      await until('the evictions', () => sockets.slice(0, 6).every(({ closed }) => closed));
+      expect((await fetch(new URL('/1.0/sync/1.5', url))).status).toBe(401);
+      for (const socket of sockets) socket.destroy();
+    }
+    for (const service of ['webhead', 'tokenserver'])
+      await until('the log line', () =>
+        new RegExp(`"service":"${service}".*1024 connections are open`).test(box.logs()),
+      );
+  });
+
   test('the main port serves Sync with external accounts', async () => {
     const accounts = await startAccountsStandIn();
     try {
@@ -163,6 +182,13 @@ describe('one process', () => {
     const isLocked = (name: string) => new RegExp(` ${box.pid} \\S+:${statSync(join(folder, name)).ino} `).test(locks);
     const files = ['accounts.sqlite', 'accounts.sqlite-shm', 'records.sqlite', 'records.sqlite-shm'];
     expect(files.filter(isLocked)).toEqual(files);
+  });
+
+  test('stops gracefully if two signals arrive at once, as after Ctrl-C under npm', async () => {
+    await start(tempDir(), []);
+    process.kill(box.pid, 'SIGINT');
+    // The kernel would merge two signals of one kind.
+    expect(await box.stop({ signal: 'SIGTERM' })).toBe(0);
   });
 
   test('exits with 1 after an uncaught error, and has lost no acknowledged write', async () => {

@@ -34,7 +34,7 @@ async function serve(listener: RequestListener): Promise<Server> {
 
 async function start(
   isForwarded: boolean,
-  { storage = echo('storage'), pathPrefix = '', requestTimeoutMs = 30_000 } = {},
+  { storage = echo('storage'), pathPrefix = '', requestTimeoutMs = 30_000, bodyBytesMax = 100 } = {},
 ) {
   const tokens = echo('tokens');
   const [tokenServer, storageServer] = [await serve(tokens), await serve(storage)];
@@ -42,7 +42,7 @@ async function start(
   const sharing = isForwarded
     ? forwardingOf({ tokenserver: originOf(tokenServer), syncstorage: originOf(storageServer), pathPrefix }, SILENT)
     : { tokenserver: tokens, syncstorage: storage, pathPrefix, log: SILENT };
-  const app = createHttpServer({ bodyBytesMax: 100, drainMs: 0, requestTimeoutMs, sharing });
+  const app = createHttpServer({ bodyBytesMax, drainMs: 0, requestTimeoutMs, sharing });
   const slowWork = Promise.withResolvers<string>();
   app.get('/slow', () => slowWork.promise);
   app.all('/*', async ({ url }) => `owner ${url}`);
@@ -77,6 +77,7 @@ describe.each([
     ['', '/rewritten/1.5/1/info/collections', 'storage'],
     ['', '/v1/account/status?next=/1.5/', 'owner'],
     ['', '/1.50/a', 'owner'],
+    ['', '/7/storage/meta/global', 'storage'],
     ['/sync', '/sync/1.0/sync/1.5', 'tokens'],
     ['/sync', '/1.5/1', 'storage'],
     ['/api/1.0', '/api/1.0/v1/jwks', 'owner'],
@@ -109,6 +110,31 @@ describe.each([
     let received = '';
     socket.on('data', (data) => (received += data)).write('x'.repeat(2_000_000) + head('GET /a'));
     await until('the second response', () => received.includes('owner /a'));
+  });
+
+  test.each([
+    ['a fragment', 'GET /a#/1.5/', '', 'owner'],
+    ['a host name like a version', 'GET http://1.5/a', '', 'owner'],
+    ['an absolute URL', 'GET http://a/1.5/1', '', 'storage'],
+    ['a trailer without chunks', 'GET /1.5/1', 'trailer: x\r\n', 'storage /1.5/1 0'],
+    ['too many headers', 'GET /1.5/1', 'x: y\r\n'.repeat(130), 'HTTP/1.1 431'],
+  ])('handles %s', async (_what, line, headers, expected) => {
+    const { open } = await start(isForwarded);
+    const socket = await open(`${line} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n${headers}\r\n`);
+    expect(await text(socket)).toContain(expected);
+  });
+
+  test('only storage may get a body in hundreds of chunks', async () => {
+    const { open } = await start(isForwarded, { bodyBytesMax: 1000 });
+    const post = async (path: string, chunks: number, ending = '') => {
+      const headers = 'host: a\r\nconnection: close\r\ncontent-type: text/plain\r\ntransfer-encoding: chunked';
+      const body = '1\r\nx\r\n'.repeat(chunks) + ending;
+      const socket = await open(`POST ${path} HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
+      return text(socket).catch(() => '');
+    };
+    expect(await post('/v1/a', 128, '0\r\n\r\n')).toContain('owner');
+    expect(await post('/1.5/1', 500, '0\r\n\r\n')).toContain('storage /1.5/1 500');
+    expect([await post('/v1/a', 500), await post('/1.0/a', 500)]).toEqual(['', '']);
   });
 
   test('an HTTP/1.0 client gets a streamed response without chunks', async () => {
@@ -155,6 +181,15 @@ test('a service that is down gets its clients a 503 with Retry-After', async () 
   await once(storageServer.close(), 'close');
   const { status, headers } = await fetch(`${url}/1.5/1`, { method: 'POST', body: 'x'.repeat(2_000_000) });
   expect([status, headers.get('retry-after')]).toEqual([503, '10']);
+});
+
+test('without a storage service, its paths get 503, because a 404 would make Firefox wipe its data', async () => {
+  const sharing = { tokenserver: undefined, syncstorage: undefined, pathPrefix: '', log: SILENT };
+  const app = createHttpServer({ bodyBytesMax: 1, drainMs: 0, sharing });
+  const url = await app.listen({ host: '127.0.0.1', port: 0 });
+  cleanups.push(() => app.close());
+  expect((await fetch(`${url}/1.5/7/info/collections`)).status).toBe(503);
+  expect((await fetch(`${url}/1.0/sync/1.5`)).status).toBe(404);
 });
 
 test('a forwarded request ends when its client leaves', async () => {
