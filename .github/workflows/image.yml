@@ -1,4 +1,4 @@
-# Publishes the container image of a version tag under this repository's owner. See docs/self-hosting/self-hosting.md.
+# Publishes the container image and the release archive of a version tag. See docs/self-hosting/self-hosting.md.
 name: Image
 
 on:
@@ -49,3 +49,27 @@ jobs:
           push: true
           tags: ${{ steps.metadata.outputs.tags }}
           labels: ${{ steps.metadata.outputs.labels }}
+
+  archive:
+    # That job checks the tag.
+    needs: image
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run release -- --archive
+      - name: Attach the archive to the tag's release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          gh release view "$GITHUB_REF_NAME" >/dev/null ||
+            gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'CHANGELOG.md has the upgrade notes.'
+          gh release upload "$GITHUB_REF_NAME" "dist/picl-idp-${GITHUB_REF_NAME#v}.tar.gz" --clobber

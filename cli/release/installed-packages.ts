@@ -6,6 +6,8 @@ import { dirname, join } from 'node:path';
 interface Manifest {
   readonly name: string;
   readonly version: string;
+  /** An SPDX expression. */
+  readonly license?: string;
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
@@ -15,17 +17,22 @@ interface Manifest {
  * @returns `name@version` entries, sorted so that the result does not depend on the install layout.
  */
 export function listInstalledPackages(root: string): readonly string[] {
-  const versionsByFolder = new Map<string, string>();
+  return [...readInstalledPackages(root).values()].map(({ name, version }) => `${name}@${version}`).sort();
+}
+
+/** Reads the manifests of a package and its transitive dependencies, by directory. */
+export function readInstalledPackages(root: string): ReadonlyMap<string, Manifest> {
+  const manifestsByFolder = new Map<string, Manifest>();
   const add = (folder: string) => {
-    const { name, version, dependencies = {} } = readManifest(folder);
-    versionsByFolder.set(folder, `${name}@${version}`);
-    for (const dependency of Object.keys(dependencies)) {
+    const manifest = readManifest(folder);
+    manifestsByFolder.set(folder, manifest);
+    for (const dependency of Object.keys(manifest.dependencies ?? {})) {
       const dependencyFolder = findPackage(folder, dependency);
-      if (dependencyFolder !== undefined && !versionsByFolder.has(dependencyFolder)) add(dependencyFolder);
+      if (dependencyFolder !== undefined && !manifestsByFolder.has(dependencyFolder)) add(dependencyFolder);
     }
   };
   add(root);
-  return [...versionsByFolder.values()].sort();
+  return manifestsByFolder;
 }
 
 /** Resolves a package as Node does, by searching `node_modules` in each ancestor directory. */
