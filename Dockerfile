@@ -8,22 +8,22 @@ WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --omit=dev
 COPY . .
-# A release is plain JavaScript with its dependencies bundled.
-RUN node --eval "require('./cli/release/build.ts').buildRelease({ root: '/src', releases: '/src/dist' })" \
-  && mv dist/release-* /release
+# The image holds the release archive: plain JavaScript with its dependencies bundled.
+RUN node --eval " \
+    const { folder } = require('./cli/release/build.ts').buildRelease({ root: '/src', releases: '/src/dist' }); \
+    require('./cli/release/archive.ts').writeStandalone({ root: '/src', release: folder }, '/release')"
 
 FROM ${BASE_IMAGE}
 COPY --from=build /release /opt/picl-idp
-RUN printf '#!/bin/sh\nexec node --disable-warning=ExperimentalWarning /opt/picl-idp/picl-idp.js "$@"\n' > /usr/local/bin/picl-idp \
-  && chmod 755 /usr/local/bin/picl-idp \
+RUN ln -s /opt/picl-idp/picl-idp /usr/local/bin/picl-idp \
   && install -d -o 1000 -g 1000 -m 700 /data
 USER 1000:1000
 # Every command's default data folder is ./data.
 WORKDIR /
 VOLUME /data
-# Accounts (with --accounts, only the heartbeat), tokens and storage.
-EXPOSE 9000 9002 8000
+EXPOSE 9000
+# With agent: false, the request bypasses an outbound proxy even if NODE_USE_ENV_PROXY is set.
 HEALTHCHECK --interval=30s --timeout=10s --start-period=60s \
-  CMD ["node", "--eval", "fetch('http://127.0.0.1:9000/__heartbeat__').then(async (response) => { console.log(await response.text()); process.exit(response.ok ? 0 : 1); })"]
+  CMD ["node", "--eval", "const url = new URL('http://127.0.0.1:9000/__heartbeat__'); url.port = process.env.BOX_PORT || url.port; require('node:http').get(url, { agent: false }, (response) => { process.exitCode = response.statusCode === 200 ? 0 : 1; response.pipe(process.stdout); })"]
 ENTRYPOINT ["picl-idp"]
-CMD ["start", "--help"]
+CMD ["start", "--container"]

@@ -1,4 +1,5 @@
-# The server of compose.yaml on one plain HTTP port, behind a proxy that you already run. See docs/self-hosting/self-hosting.md.
+# The server and Caddy of compose.yaml on one plain HTTP port, behind a proxy that you already run.
+# For a new server, use compose.single.yaml. See docs/self-hosting/self-hosting.md.
 services:
   picl-idp:
     extends:
@@ -8,7 +9,7 @@ services:
     command: >-
       start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server} --proxies 2
       ${OPTIONS:---no-mail --sign-up closed}
-    # The token server fetches keys from the public URL. With this entry, that needs no hairpin NAT.
+    # Lets the server check its public URL without hairpin NAT. An IMAGE before 0.6.0 cannot sync without that route.
     extra_hosts:
       - "${DOMAIN}:${PROXY_ADDRESS:-host-gateway}"
 
@@ -30,7 +31,8 @@ services:
     security_opt: ["no-new-privileges:true"]
     restart: unless-stopped
     logging:
-      driver: local
+      driver: json-file
+      options: { max-size: 20m, max-file: "5" }
 
 volumes:
   data:

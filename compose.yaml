@@ -7,6 +7,12 @@ services:
     command: >-
       start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server}
       ${OPTIONS:---no-mail --sign-up closed}
+    # These are passed on from .env or the shell, if they are set.
+    environment:
+      NODE_EXTRA_CA_CERTS:
+      HTTPS_PROXY:
+      HTTP_PROXY:
+      NO_PROXY:
     volumes:
       - data:/data
     read_only: true
@@ -17,20 +23,23 @@ services:
     init: true
     restart: unless-stopped
     stop_grace_period: 70s
-    # Unlike the default driver, this one rotates its files.
+    # By default, Docker never rotates a container's log.
     logging:
-      driver: local
+      driver: json-file
+      options: { max-size: 20m, max-file: "5" }
 
   caddy:
     image: docker.io/library/caddy:2
     environment:
       DOMAIN: ${DOMAIN}
+      # The address ranges of a CDN in front of Caddy.
+      TRUSTED_PROXIES: ${TRUSTED_PROXIES:-}
     ports:
       - "80:80"
       - "443:443"
     networks:
       default:
-        # The token server fetches keys from the public URL. With this alias, that needs no hairpin NAT.
+        # Lets the server check its public URL without hairpin NAT. An IMAGE before 0.6.0 cannot sync without that route.
         aliases: ["${DOMAIN}"]
     volumes:
       - ./Caddyfile:/etc/caddy/Caddyfile:ro
@@ -43,7 +52,8 @@ services:
     security_opt: ["no-new-privileges:true"]
     restart: unless-stopped
     logging:
-      driver: local
+      driver: json-file
+      options: { max-size: 20m, max-file: "5" }
 
 networks:
   # Without IPv6 here, Docker relays IPv6 clients from one address, and they share every rate limit.
