@@ -163,7 +163,7 @@ test("the shipped configuration uses public CAs with the operators' contact addr
   expect(JSON.stringify(policies[0].issuers[1])).toContain('zerossl');
 });
 
-test('the Caddyfile in the self-hosting guide routes each path to its service', async () => {
+test('the Caddyfile in the self-hosting guide forwards every path to the main port', async () => {
   const [, caddyfile = ''] =
     /`\/etc\/caddy\/Caddyfile`:\n\n```\n([^`]+)```/.exec(readFileSync('docs/self-hosting/self-hosting.md', 'utf8')) ??
     [];
@@ -174,8 +174,6 @@ test('the Caddyfile in the self-hosting guide routes each path to its service', 
   expect(match).toEqual([{ host: ['sync.example.org'] }]);
   const routes = handle[0].routes as { match?: [{ path: string[] }]; handle: [{ upstreams: [{ dial: string }] }] }[];
   expect(routes.map((route) => [route.match?.[0].path[0], route.handle[0].upstreams[0].dial])).toEqual([
-    ['/1.0/*', '127.0.0.1:9002'],
-    ['/1.5/*', '127.0.0.1:8000'],
     [undefined, '127.0.0.1:9000'],
   ]);
 });

@@ -1,10 +1,10 @@
 /**
  * Builds the Dockerfile with buildah on a local Debian base, and runs the image in new namespaces. Needs root, but no
- * Docker engine or image registry. The host's Caddy runs beside it with the real Caddyfile, alone or behind nginx.
+ * Docker engine or image registry. The host's Caddy and nginx run beside it, as the Compose files and the guide say.
  */
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, jest, test } from '@jest/globals';
@@ -16,21 +16,23 @@ jest.setTimeout(3_600_000);
 const folder = tempDir();
 /** Caddy's own CA signs the certificate for this name. */
 const DOMAIN = 'sync.localhost';
-/** Mounts what compose.yaml declares. Arguments: the root, the volume, the journey's folder and the user. */
+/** Mounts what compose.yaml declares. Arguments: the root, the volume, the folder for /mnt, the user and `tmpfs` or not. */
 const RUN_CONTAINER = `ip link set lo up
 sysctl -q net.ipv4.ip_unprivileged_port_start=0
-echo 127.0.0.1 localhost picl-idp ${DOMAIN} >"$1/etc/hosts"
+echo 127.0.0.1 localhost picl-idp ${DOMAIN} accounts.localhost >"$1/etc/hosts"
 [ ! -e "$3/nginx.conf" ] || nginx -e stderr -c "$3/nginx.conf"
 mount --bind -o ro "$1" "$1"
 mount -t proc proc "$1/proc"
-mount -t tmpfs -o noexec tmpfs "$1/tmp"
+[ "$5" != tmpfs ] || mount -t tmpfs -o noexec tmpfs "$1/tmp"
 mount --bind /dev "$1/dev"
 mount --bind "$2" "$1/data"
 mount --bind -o ro "$3" "$1/mnt"
 exec chroot --userspec="$4" --groups= "$1" env -i PATH=/usr/local/bin:/usr/bin sh /mnt/start.sh`;
+const START_CADDY = 'HOME=/tmp XDG_DATA_HOME=/tmp /mnt/caddy run --config /mnt/Caddyfile 2>/tmp/caddy.log &';
 /** Node reads extra CAs at its start, so Caddy goes first. */
-const startScript = (caddyVariables: string, caFile: string) =>
-  `${caddyVariables} HOME=/tmp XDG_DATA_HOME=/tmp /mnt/caddy run --config /mnt/Caddyfile 2>/tmp/caddy.log &
+const journeyScript = (startCaddy: string, caFile: string) =>
+  `touch /tmp/caddy.log
+${startCaddy}
 export NODE_EXTRA_CA_CERTS=${caFile}
 timeout 120 sh -c 'until [ -s $NODE_EXTRA_CA_CERTS ]; do sleep 0.2; done' && node /mnt/journey.mjs || { cat /tmp/caddy.log >&2; exit 1; }`;
 const GUIDE = readFileSync('docs/self-hosting/self-hosting.md', 'utf8');
@@ -84,14 +86,14 @@ async function writeJourney(mount: string, plan: object): Promise<void> {
   ]);
 }
 
-/** Configures nginx with the guide's location block and a self-signed certificate. */
-async function writeNginx(mount: string): Promise<void> {
+/** Configures nginx with the guide's lines and a self-signed certificate. @param port replaces Docker's port mapping */
+async function writeNginx(mount: string, port: string): Promise<void> {
   await run('openssl', [
     ...['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', `/CN=${DOMAIN}`],
     ...['-addext', `subjectAltName=DNS:${DOMAIN}`, '-keyout', `${mount}/key.pem`, '-out', `${mount}/nginx.pem`],
   ]);
-  const [, location] = /```nginx\n([^`]+)```/.exec(GUIDE) ?? [];
-  const server = `listen 443 ssl; ssl_certificate ${mount}/nginx.pem; ssl_certificate_key ${mount}/key.pem; ${location}`;
+  const [, locations = ''] = /```nginx\n([^`]+)```/.exec(GUIDE) ?? [];
+  const server = `listen 443 ssl; ssl_certificate ${mount}/nginx.pem; ssl_certificate_key ${mount}/key.pem; ${locations.replace(':8080', `:${port}`)}`;
   const configuration = `pid ${mount}/nginx.pid; events {} http { access_log off; server { ${server} } }`;
   writeFileSync(join(mount, 'nginx.conf'), configuration);
 }
@@ -109,27 +111,48 @@ test('compose.yaml gives its network IPv6, so that Caddy sees the addresses of I
     /^networks:\n {2}default:\n(?: {4}.*\n)* {4}enable_ipv6: true\n(?: {4}.*\n)* +- subnet: fd[\da-f:]+\/64$/m,
   ));
 
-test('the Caddyfile is valid, and routes like the one in the self-hosting guide', async () => {
-  const env = { DOMAIN: 'sync.example.org', XDG_DATA_HOME: folder, XDG_CONFIG_HOME: folder };
-  await run('caddy', ['validate', '--adapter', 'caddyfile', '--config', 'Caddyfile'], env);
-  const routes = readFileSync('Caddyfile', 'utf8')
-    .replace(/^\s*#.*\n/gm, '')
-    .replace(/^\s*trusted_proxies.*\n/gm, '')
-    .replace(/ \{\n\t\}/g, '')
-    .replace('{$DOMAIN}', env.DOMAIN)
-    .replaceAll('picl-idp:', '127.0.0.1:');
-  expect(GUIDE).toContain(routes);
+test('the Caddyfile trusts TRUSTED_PROXIES, and keeps the ports that an older IMAGE needs', async () => {
+  const ranges = ['192.0.2.0/24', '2001:db8::/32'];
+  const env = { DOMAIN, TRUSTED_PROXIES: ranges.join(' '), XDG_DATA_HOME: folder, XDG_CONFIG_HOME: folder };
+  expect(await composeConfig(env)).toContain('TRUSTED_PROXIES: 192.0.2.0/24 2001:db8::/32');
+  const { servers } = JSON.parse(await run('caddy', ['adapt', '--config', 'Caddyfile'], env)).apps.http;
+  const route = (dial: string) => ({ handle: [{ upstreams: [{ dial }], trusted_proxies: ranges }] });
+  expect(servers.srv0.routes[0].handle[0].routes).toMatchObject([
+    { match: [{ path: ['/1.0/*'] }], ...route('picl-idp:9002') },
+    { match: [{ path: ['/1.5/*'] }], ...route('picl-idp:8000') },
+    route('picl-idp:9000'),
+  ]);
 });
 
-test('compose.proxy.yaml publishes one loopback port, and runs the image that IMAGE names', async () => {
-  const config = await composeConfig({ COMPOSE_FILE: 'compose.proxy.yaml', DOMAIN, IMAGE: 'registry.example/idp:1' });
-  expect(config.match(/^ {4}ports:\n(?: {4}[- ] .*\n)+/gm)).toEqual([expect.stringMatching(/127\.0\.0\.1.*8080/s)]);
+test.each([
+  ['compose.proxy.yaml', 2, 8080],
+  ['compose.single.yaml', 1, 9000],
+])('%s publishes one loopback port, and runs the image that IMAGE names', async (file, containers, port) => {
+  const config = await composeConfig({ COMPOSE_FILE: file, DOMAIN, IMAGE: 'registry.example/idp:1' });
+  const mapping = new RegExp(`127\\.0\\.0\\.1(?=.*8080).*${port}`, 's');
+  expect(config.match(/^ {4}ports:\n(?: {4}[- ] .*\n)+/gm)).toEqual([expect.stringMatching(mapping)]);
   expect(config).toContain('image: registry.example/idp:1');
-  expect(config).toMatch(/read_only: true.*read_only: true/s);
+  expect(config.match(/^ {4}image:/gm)).toHaveLength(containers);
+  expect(config.match(/^ {4}read_only: true/gm)).toHaveLength(containers);
 });
+
+test.each(['compose.yaml', 'compose.proxy.yaml', 'compose.single.yaml'])(
+  '%s mounts the volume `data`, and passes on a private CA and an outbound proxy',
+  async (file) => {
+    const variables = {
+      NODE_EXTRA_CA_CERTS: '/data/ca.pem',
+      HTTPS_PROXY: 'http://127.0.0.1:3128',
+      HTTP_PROXY: 'http://127.0.0.1:3129',
+      NO_PROXY: 'example.org',
+    };
+    const config = await composeConfig({ COMPOSE_FILE: file, DOMAIN, ...variables });
+    expect(config).toMatch(/- data:\/data|source: data\n +target: \/data/);
+    for (const [name, value] of Object.entries(variables)) expect(config).toContain(` ${name}: ${value}\n`);
+  },
+);
 
 describe('in the image, which runs as non-root on a read-only root', () => {
-  let config: { Entrypoint: string[]; User: string; Healthcheck: { Test: string[] } };
+  let config: { Entrypoint: string[]; Cmd: string[]; Env: string[]; User: string; Healthcheck: { Test: string[] } };
   let root: string;
   beforeAll(async () => {
     await createBaseImage();
@@ -140,14 +163,50 @@ describe('in the image, which runs as non-root on a read-only root', () => {
     root = await buildah('mount', await buildah('from', '--pull-never', 'localhost/picl-idp'));
   });
 
-  test.each([
-    ['Caddy', 'compose.yaml'],
-    ['nginx', 'compose.proxy.yaml'],
-  ])('an invited user syncs behind %s, and rate limits apply to each client', async (proxy, file) => {
-    const [volume, mount] = [join(folder, `${proxy}-data`), join(folder, `${proxy}-mnt`)];
+  /** Runs a shell script in a container with a new volume, and with `mount` at /mnt. */
+  async function runContainer(script: string, { mount = tempDir(), hasTmpfs = false } = {}): Promise<string> {
+    const volume = join(tempDir(), 'data');
     // Docker initializes a new volume with the image's folder, including its owner.
     await run('cp', ['-a', join(root, 'data'), volume]);
-    mkdirSync(mount);
+    chmodSync(mount, 0o755);
+    writeFileSync(join(mount, 'start.sh'), script);
+    const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child'];
+    const args = [root, volume, mount, config.User, hasTmpfs ? 'tmpfs' : 'none'];
+    return run('unshare', [...namespaces, 'sh', '-euc', RUN_CONTAINER, 'sh', ...args]);
+  }
+
+  test('the default command asks for BOX_URL, and the image sets no such variable', async () => {
+    expect(config.Env.filter((variable) => variable.startsWith('BOX_'))).toEqual([]);
+    await expect(runContainer([...config.Entrypoint, ...config.Cmd].join(' '))).rejects.toMatchObject({
+      code: 78,
+      stderr: expect.stringContaining('BOX_URL: is missing'),
+    });
+  });
+
+  test.each([
+    ['only BOX_URL', ''],
+    [
+      'BOX_PORT and an outbound proxy that is down',
+      'BOX_PORT=9100 NODE_USE_ENV_PROXY=1 HTTP_PROXY=http://127.0.0.1:3128',
+    ],
+  ])('with %s, the server becomes healthy without a reverse proxy or a writable /tmp', async (_, variables) => {
+    const checkHealth = config.Healthcheck.Test.slice(1).map((word) => `"${word}"`);
+    const script = `export BOX_URL=https://${DOMAIN} ${variables}
+${[...config.Entrypoint, ...config.Cmd].join(' ')} >&2 &
+for attempt in $(seq 120); do health=$(${checkHealth.join(' ')}) && break; sleep 1; done
+echo "$health"
+picl-idp accounts invite ana@example.org
+kill $! && wait $!`;
+    expect(await runContainer(script)).toMatch(/^\{\}\nhttps:\/\/sync\.localhost\/\S+token=/);
+  });
+
+  test.each([
+    { proxy: 'Caddy', file: 'compose.yaml', nginxUpstream: undefined },
+    { proxy: 'nginx', file: 'compose.proxy.yaml', nginxUpstream: '8080' },
+    { proxy: 'nginx', file: 'compose.single.yaml', nginxUpstream: '9000' },
+  ])('an invited user syncs behind $proxy with $file, and rate limits apply per client', async (setup) => {
+    const { proxy, file, nginxUpstream } = setup;
+    const mount = tempDir();
     const env = { DOMAIN, COMPOSE_FILE: file };
     await writeJourney(mount, {
       url: `https://${DOMAIN}`,
@@ -157,11 +216,9 @@ describe('in the image, which runs as non-root on a read-only root', () => {
     const caddyVariables = [...(await composeConfig(env)).matchAll(/^ {6}(DOMAIN|TRUSTED_PROXIES): (.*)/gm)];
     const assignments = caddyVariables.map(([, name, value]) => `${name}=${value}`).join(' ');
     const caFile = proxy === 'nginx' ? '/mnt/nginx.pem' : '/tmp/caddy/pki/authorities/local/root.crt';
-    writeFileSync(join(mount, 'start.sh'), startScript(assignments, caFile));
-    if (proxy === 'nginx') await writeNginx(mount);
-    const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child'];
-    const script = ['sh', '-euc', RUN_CONTAINER, 'sh', root, volume, mount, config.User];
-    expect(JSON.parse(await run('unshare', [...namespaces, ...script]))).toEqual({
+    const script = journeyScript(assignments === '' ? '' : `${assignments} ${START_CADDY}`, caFile);
+    if (nginxUpstream !== undefined) await writeNginx(mount, nginxUpstream);
+    expect(JSON.parse(await runContainer(script, { mount, hasTmpfs: true }))).toEqual({
       uid: 1000,
       root: 'ro',
       healthy: '{}',
@@ -171,7 +228,7 @@ describe('in the image, which runs as non-root on a read-only root', () => {
       limits: { client: [200, 200, 200, 200, 200, 429], otherClient: 200 },
       log: expect.stringContaining('operatorInvite'),
       exitCode: 0,
-      stopped: { health: 1, page: 502, upload: 503 },
+      stopped: { health: 1, page: file === 'compose.single.yaml' ? 503 : 502, upload: 503, retryAfter: '10' },
       isLinkInProxyLog: false,
       restored: expect.stringMatching(/^ana@example.org +active .* 1.9 MiB$/m),
       externalAccounts: { healthy: '{}', tokens: 401, allowed: `allowed ${'a'.repeat(32)}\n` },

@@ -67,10 +67,12 @@ const log = await shell('picl-idp logs find');
 
 server.kill('SIGTERM');
 const [exitCode] = await once(server, 'exit');
+const upload = await fetch(token.api_endpoint + path, { method: 'PUT', body: '{}' });
 const stopped = {
   health: await checkHealth().catch(({ code }) => code),
   page: (await fetch(link)).status,
-  upload: (await fetch(token.api_endpoint + path, { method: 'PUT', body: '{}' })).status,
+  upload: upload.status,
+  retryAfter: upload.headers.get('retry-after'),
 };
 const isLinkInProxyLog = readFileSync('/tmp/caddy.log', 'utf8').includes('token=');
 
@@ -80,15 +82,13 @@ const restored = await shell('picl-idp accounts list');
 restoredServer.kill('SIGTERM');
 await once(restoredServer, 'exit');
 
-// The network has only loopback, so the server needs stored keys to be healthy.
+// Nothing serves this URL, so the server needs stored keys to be healthy.
+const accountsUrl = 'https://accounts.localhost:8443';
 const keySet = { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).publicKey.export({ format: 'jwk' })] };
 mkdirSync('/tmp/data');
-writeFileSync(
-  '/tmp/data/accounts-keys.json',
-  JSON.stringify({ url: 'https://oauth.accounts.firefox.com/v1/jwks', keySet }),
-);
+writeFileSync('/tmp/data/accounts-keys.json', JSON.stringify({ url: `${accountsUrl}/v1/jwks`, keySet }));
 const externalAccounts = {
-  healthy: (await startServer('--accounts', 'mozilla', '--data', '/tmp/data')).healthy,
+  healthy: (await startServer('--accounts', accountsUrl, '--data', '/tmp/data')).healthy,
   tokens: (await fetch(`${url}/1.0/sync/1.5`)).status,
   allowed: await shell(`picl-idp users allow ${'a'.repeat(32)} --data /tmp/data`),
 };
