@@ -1,4 +1,4 @@
-/** The only stack of a single-instance environment (a box). It also builds (bakes) the instance's AMI. */
+/** The only stack of a single-instance environment (a box). It also builds (bakes) the instance's AMI, unless that is recorded. */
 
 import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
 import type { Construct } from 'constructs';
@@ -35,17 +35,11 @@ export class BoxStack extends RegionStack {
     const network = new RegionNetwork(this, 'Network', { environment, region, natGateways: 'one' });
     new FlowLog(this, 'FlowLog', { environment, region, vpcId: network.vpcId });
     if (environment.mail.via === 'ses') new Mail(this, 'Mail', { environment, region });
-    const access = new BakeAccess(this, 'BakeAccess', { vpcId: network.vpcId });
-    const [subnetId = ''] = network.subnetIds('imageBuilder');
-    const bakedImage = new BakedImage(this, 'Image', {
-      environment,
-      image: images.built.service,
-      subnetId,
-      securityGroupId: access.securityGroupId,
-      after: [access, network],
-    });
+    const bakedImage = environment.images === 'built' ? this.bakeImage(props, network) : undefined;
     const startImage = serviceImage(images, { environment, region });
-    const image = environment.images === 'built' ? { ...startImage, id: bakedImage.imageId } : startImage;
+    const image = bakedImage === undefined ? startImage : { ...startImage, id: bakedImage.imageId };
+    // The bake itself waits for the network.
+    const prerequisite = bakedImage ?? network;
     const box = new Box(this, 'Box', {
       environment,
       region,
@@ -53,7 +47,7 @@ export class BoxStack extends RegionStack {
       network,
       size,
       image,
-      after: [bakedImage],
+      after: [prerequisite],
     });
     const { name, account, operatorsMailbox: mailbox } = environment;
     if (environment.keepsData) new BoxBucket(this, 'Backups', { environment, account });
@@ -66,9 +60,21 @@ export class BoxStack extends RegionStack {
     if (environment.security?.recordSessions) new SessionRecording(this, 'Sessions', { environment });
     // A rollback cannot delete the trail's bucket once it has objects, so the trail waits for the bake.
     if (environment.security?.trail === 'create')
-      new Trail(this, 'Trail', { environment, region }).node.addDependency(bakedImage);
+      new Trail(this, 'Trail', { environment, region }).node.addDependency(prerequisite);
     // A failed creation deletes the volume, so the instance must not accept users while another resource can fail.
     const group = box.node.findAll().find((construct) => construct instanceof CfnAutoScalingGroup);
     group?.node.addDependency(...this.node.children.filter((child) => child !== box && child !== network));
+  }
+
+  private bakeImage({ environment, images }: BoxStackProps, network: RegionNetwork): BakedImage {
+    const access = new BakeAccess(this, 'BakeAccess', { vpcId: network.vpcId });
+    const [subnetId = ''] = network.subnetIds('imageBuilder');
+    return new BakedImage(this, 'Image', {
+      environment,
+      image: images.built.service,
+      subnetId,
+      securityGroupId: access.securityGroupId,
+      after: [access, network],
+    });
   }
 }
