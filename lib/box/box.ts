@@ -72,7 +72,7 @@ export class Box extends Construct {
       port: HTTPS_PORT,
       why: 'AWS API calls, push notifications and ACME certificate requests',
     });
-    const maintenance = boxMaintenance({ environment, region, image, dataFolder: DATA_FOLDER, port: ACCOUNTS_PORT });
+    const maintenance = boxMaintenance({ environment, region, image, dataFolder: DATA_FOLDER });
     const { elasticAddress } = new StatefulMachine(this, 'Machine', {
       environment,
       region,
@@ -84,6 +84,8 @@ export class Box extends Construct {
       instanceType: size.instanceType,
       securityGroups: [securityGroup],
       settings: boxSettings(environment, region),
+      // Releases without this setting always use separate processes.
+      onlyWhereKnown: ['BOX_SEPARATE_PROCESSES'],
       otherFiles: [{ name: 'caddy', settings: caddySettings(environment) }, ...maintenance.files],
       timers: maintenance.timers,
       statements: [...sendsMail(environment, region), ...maintenance.statements],
@@ -112,6 +114,8 @@ function boxSettings(environment: Environment, region: Region): Settings {
   const { mail } = environment;
   return checkedSettings(readBoxConfig, {
     BOX_PRODUCTION: true,
+    // The instance has the memory for them, and they use all of its cores.
+    BOX_SEPARATE_PROCESSES: true,
     BOX_PUBLIC_URL: accountsUrl(environment),
     BOX_PORT: ACCOUNTS_PORT,
     BOX_MAIL_PORT: 0,

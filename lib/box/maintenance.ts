@@ -7,7 +7,7 @@ import { BOX_BACKUP_KEY, boxBucketName } from '../backup/names.ts';
 import type { StartImage } from '../image/start-image.ts';
 import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { checkedSettings, type SettingsFile } from '../machine/user-data.ts';
-import { metricsNamespace } from '../names.ts';
+import { accountsUrl, metricsNamespace } from '../names.ts';
 
 const JOBS = ['picl-idp-box-backup', 'picl-idp-box-health'];
 
@@ -16,8 +16,6 @@ interface MaintenanceOptions {
   readonly region: Region;
   readonly image: StartImage;
   readonly dataFolder: string;
-  /** The loopback port of the accounts service. */
-  readonly port: number;
 }
 
 interface Maintenance {
@@ -31,7 +29,7 @@ export function hasMaintenance({ keepsData }: Environment, { release }: StartIma
   return keepsData && JOBS.every((job) => release.units.includes(`${job}.service`));
 }
 
-export function boxMaintenance({ environment, region, image, dataFolder, port }: MaintenanceOptions): Maintenance {
+export function boxMaintenance({ environment, region, image, dataFolder }: MaintenanceOptions): Maintenance {
   if (!hasMaintenance(environment, image)) return { files: [], timers: [], statements: [] };
   const copyAccount = environment.backups?.copyToAccount;
   const objectIn = (account: string) =>
@@ -39,7 +37,8 @@ export function boxMaintenance({ environment, region, image, dataFolder, port }:
   const settings = checkedSettings(readMaintenanceConfig, {
     MAINTENANCE_REGION: region.name,
     MAINTENANCE_DATA_FOLDER: dataFolder,
-    MAINTENANCE_HEARTBEAT_URL: `http://127.0.0.1:${port}/__heartbeat__`,
+    // The public URL, so that the alarm also covers the DNS record, Caddy and the certificate.
+    MAINTENANCE_HEARTBEAT_URL: `${accountsUrl(environment)}/__heartbeat__`,
     MAINTENANCE_METRICS_NAMESPACE: metricsNamespace(environment),
     MAINTENANCE_BACKUP_URL: `s3://${objectIn(environment.account)}`,
     ...(copyAccount === undefined ? {} : { MAINTENANCE_COPY_URL: `s3://${objectIn(copyAccount)}` }),

@@ -3,8 +3,10 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
+import { readTopology } from '../../cli/topology/model.ts';
 import { readUserData } from '../../cli/topology/user-data.ts';
 import type { ClusterPlan } from '../../lib/cluster/cluster.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { selectFiles } from '../../lib/machine/select-settings.ts';
 import { userData } from '../../lib/machine/user-data.ts';
 import { dbwriterPlan } from '../../lib/services/dbwriter.ts';
@@ -12,8 +14,10 @@ import { keysignerPlan } from '../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../lib/services/tokenserver.ts';
 import { webheadPlan } from '../../lib/services/webhead.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
-import { LOADTEST, PROD, regionOf } from '../support/construct-stack.ts';
+import type { RecordedRelease } from '../../regions/schema.ts';
+import { DEV, LOADTEST, PROD, regionOf } from '../support/construct-stack.ts';
 import { tempDir } from '../support/temp-dir.ts';
+import { stacksAfter } from '../support/topology/synthesized.ts';
 import { fileOf, RELEASES, readsOf, unpack } from './released.ts';
 
 const REGION = regionOf(PROD, 0);
@@ -62,5 +66,33 @@ describe.each(RELEASES)('release %s', (release) => {
   test('the webhead reports a missing setting', () => {
     const { WEBHEAD_PAGES_FOLDER: _, ...others } = selectedFor(webheadPlan(PROD, REGION), release);
     expect(configErrorsOf('webhead', others)).toEqual(['WEBHEAD_PAGES_FOLDER: is missing, allowed: an absolute path']);
+  });
+});
+
+describe('a box with a recorded image', () => {
+  const boxSettingsFor = (release: RecordedRelease) => {
+    const id = 'f'.repeat(12);
+    const changes = {
+      [`releases.${id}`]: release,
+      'recorded-images.service[0].release': id,
+      'recorded-images.service[0].sharedWith': [DEV.account],
+      'dev.images': 'recorded',
+      'dev.imagesAccount': PROD.account,
+    };
+    const stacks = stacksAfter(changes, 'dev');
+    expect(JSON.stringify(stacks[0]?.template)).toContain('ami-0000000000000ae01');
+    return readTopology(stacks).machines[0]?.userData.files['box'] ?? {};
+  };
+
+  test('of the current release is set to use separate processes', () =>
+    expect(boxSettingsFor(RELEASE_OF_SOURCES)).toMatchObject({ BOX_SEPARATE_PROCESSES: 'true' }));
+
+  test('of release 107c95a, which always uses them, gets only settings that it knows', () => {
+    const release = readsOf('107c95a');
+    const settings = boxSettingsFor(release);
+    expect(settings).toMatchObject({ BOX_PRODUCTION: 'true' });
+    expect(settings).not.toHaveProperty('BOX_SEPARATE_PROCESSES');
+    const known = release.settings['box'] ?? {};
+    expect(Object.keys(settings).filter((name) => !(name in known))).toEqual(['AWS_REGION']);
   });
 });

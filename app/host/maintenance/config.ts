@@ -18,7 +18,9 @@ export const MAINTENANCE_SETTINGS = z.strictObject({
     /^[a-z]{2}(-[a-z]+)+-\d$/.test(value),
   ).describe("the box's region"),
   MAINTENANCE_DATA_FOLDER: absolutePath.describe("the box's data folder"),
-  MAINTENANCE_HEARTBEAT_URL: text('an HTTP URL', (value) => URL.canParse(value)).describe("the box's health check"),
+  MAINTENANCE_HEARTBEAT_URL: text('an HTTP URL', (value) => URL.canParse(value)).describe(
+    "the public URL of the box's heartbeat",
+  ),
   MAINTENANCE_METRICS_NAMESPACE: text('a CloudWatch namespace', (value) => /^[\w/-]{1,255}$/.test(value)).describe(
     'where the health and backup metrics are published',
   ),

@@ -19,7 +19,7 @@ export async function putMetrics(config: MaintenanceConfig, values: Readonly<Rec
   );
 }
 
-/** The heartbeat covers every service, and a request to the public URL with its DNS record and certificate. */
+/** The heartbeat covers every service. Requesting it at the public URL adds the DNS record, Caddy and the certificate. */
 export async function reportHealth(config: MaintenanceConfig, log: Log): Promise<void> {
   const problem = await fetch(config.MAINTENANCE_HEARTBEAT_URL, { signal: AbortSignal.timeout(HEARTBEAT_TIMEOUT_MS) })
     .then(async (response) => (response.ok ? undefined : `${response.status} ${await response.text()}`))

@@ -220,7 +220,7 @@ describe('a box that keeps data', () => {
     expect(JSON.stringify(box[0]?.template)).toContain(' picl-idp-box-backup.timer picl-idp-box-health.timer');
     expect(readTopology(box).machines[0]?.userData.files['maintenance']).toMatchObject({
       MAINTENANCE_DATA_FOLDER: '/var/lib/picl-idp/box',
-      MAINTENANCE_HEARTBEAT_URL: 'http://127.0.0.1:9000/__heartbeat__',
+      MAINTENANCE_HEARTBEAT_URL: `https://${environment.accountsName}/__heartbeat__`,
     });
     const [dev] = stacksOf(sharedStacks(), 'dev');
     const [before, after] = [dev, box[0]].map((stack) => onlyIn(stack as AssembledStack, 'AWS::EC2::Volume'));
@@ -238,7 +238,7 @@ describe('a box that keeps data', () => {
   test('a recorded image of an older release gets no jobs', () => {
     const units = IMAGE.release.units.filter((unit) => unit !== 'picl-idp-box-backup.service');
     const image = { ...IMAGE, release: { ...IMAGE.release, units } };
-    const options = { environment, region: regionOf(environment, 0), image, dataFolder: '/data', port: 9000 };
+    const options = { environment, region: regionOf(environment, 0), image, dataFolder: '/data' };
     expect(boxMaintenance(options)).toEqual({ files: [], timers: [], statements: [] });
   });
 });

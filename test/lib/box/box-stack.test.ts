@@ -34,6 +34,7 @@ test('the stack has one instance, with the box role', () => {
 test('the box runs in production mode on the configured domains and sends email through SES', () => {
   expect(readBoxConfig(fileOf('box'))).toEqual({
     BOX_PRODUCTION: true,
+    BOX_SEPARATE_PROCESSES: true,
     BOX_PUBLIC_URL: 'https://accounts.dev.idp.example.org',
     BOX_PORT: 9000,
     BOX_TOKEN_URL: 'https://tokens.dev.idp.example.org',

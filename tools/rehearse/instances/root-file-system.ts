@@ -94,7 +94,8 @@ const LAYER_FILES: Readonly<Record<string, string>> = {
   // Units with a private /proc would otherwise see the host's memory.
   'etc/systemd/system/picl-idp-.service.d/rehearsal.conf':
     '[Service]\nBindReadOnlyPaths=/etc/rehearsal/meminfo:/proc/meminfo\n',
-  // The box (the single-host deployment) passes NODE_EXTRA_CA_CERTS to its child processes, but not NODE_USE_SYSTEM_CA.
+  // The dbwriter of a box (the single-host deployment) calls SES and SQS. The box passes NODE_EXTRA_CA_CERTS to its child
+  // processes, but not NODE_USE_SYSTEM_CA.
   'etc/systemd/system/picl-idp-box.service.d/rehearsal.conf': `[Service]\nEnvironment=NODE_EXTRA_CA_CERTS=/${CA_FILE}\n`,
   'etc/systemd/system/picl-idp-cassandra.service.d/rehearsal.conf': `[Service]\nEnvironment="_JAVA_OPTIONS=${CASSANDRA_JAVA_OPTIONS}"\n`,
 };
