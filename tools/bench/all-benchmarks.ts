@@ -3,7 +3,9 @@
 import { oauthToken, signEndToEnd, signVsServices, statusPoll } from './accounts-benchmarks.ts';
 import { accountsGrowth } from './accounts-growth.ts';
 import type { Benchmark } from './benchmark.ts';
-import { boxMemory, boxReady, boxUnavailable } from './box-benchmarks.ts';
+import { boxReady, boxUnavailable } from './box/benchmarks.ts';
+import { boxDelay } from './box/delay-benchmark.ts';
+import { boxMemory, boxPeak } from './box/memory-benchmarks.ts';
 import { cassandraCreate, cassandraStatusPoll, clusterReady } from './cassandra/benchmarks.ts';
 import { boxDeviceDay } from './device-day.ts';
 import { keysignerSign } from './keysigner-sign.ts';
@@ -65,7 +67,9 @@ export const BENCHMARKS: readonly Benchmark[] = [
   logsThroughput,
   logsLag,
   boxMemory,
+  boxPeak,
   boxReady,
+  boxDelay,
   boxUnavailable,
   boxDeviceDay,
   pagesSize,

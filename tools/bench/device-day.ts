@@ -9,7 +9,7 @@ import { MIXES } from '../../regions/traffic.ts';
 import { descendantProcesses } from '../../test/support/processes.ts';
 import { missingBaseCheckout, readBaseCheckout } from './base-checkout.ts';
 import { type Benchmark, compareWithBaseline } from './benchmark.ts';
-import { startBox } from './box-benchmarks.ts';
+import { startWithNpm } from './box/start.ts';
 import { readCpuMs } from './cpu-time.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -46,7 +46,7 @@ export const boxDeviceDay: Benchmark = {
 };
 
 async function startWarmBox(bench: Workbench, checkout: string) {
-  const { url: accountsUrl, pid } = await startBox(bench, checkout);
+  const { url: accountsUrl, pid } = await startWithNpm(bench, { checkout });
   const http = createHttp(() => undefined);
   bench.addCleanup(http.close);
   const { body: discovery } = await http.send(`${accountsUrl}/.well-known/fxa-client-configuration`);

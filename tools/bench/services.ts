@@ -1,4 +1,4 @@
-/** Starts services for a benchmark from the release bundle, with the settings of `npm start`. */
+/** Starts services for a benchmark from the release bundle, with the settings of `npm start -- --separate-processes`. */
 
 import { get } from 'node:http';
 import { join } from 'node:path';
@@ -63,8 +63,8 @@ export async function createDataFolder(folder: string): Promise<void> {
 export async function startServices(bench: Workbench, options: ServicesOptions = {}): Promise<Services> {
   const { roles = ACCOUNT_ROLES, folder = bench.folder, parameters = [], changes, ring, core, preload } = options;
   // A smoke test starts one HTTP process instead of one per core, to save startup time.
-  const briefArgs = bench.isBrief ? ['--processes', '1'] : [];
-  const config = loadBoxConfig({ parameters: ['--data', folder, ...briefArgs, ...parameters], environment: {} });
+  const processArgs = bench.isBrief ? ['--processes', '1'] : ['--separate-processes'];
+  const config = loadBoxConfig({ parameters: ['--data', folder, ...processArgs, ...parameters], environment: {} });
   const dataFolder = await openDataFolder(folder);
   bench.addCleanup(dataFolder.release);
   const ports = await findPorts({

@@ -1,7 +1,7 @@
 /** An HTTP client that sends single signed requests to the Sync storage service in a benchmark. */
 
 import { Agent, request as httpRequest } from 'node:http';
-import type { StorageUnderTest } from './environment.ts';
+import type { StorageEndpoint } from './endpoint.ts';
 
 export interface UserRequest {
   readonly uid: number;
@@ -21,7 +21,7 @@ export interface Response {
 const agent = new Agent({ keepAlive: true });
 
 /** Sends a request and reads the whole response, but keeps only the start of the body. */
-export function send(service: StorageUnderTest, { uid, method, path, body }: UserRequest): Promise<Response> {
+export function send(service: StorageEndpoint, { uid, method, path, body }: UserRequest): Promise<Response> {
   const { path: resource, headers: headerLine } = service.request(method, uid, path);
   // The signature comes as a raw header line, so strip the header name.
   const headers = {
@@ -45,7 +45,7 @@ export function send(service: StorageUnderTest, { uid, method, path, body }: Use
 }
 
 /** @throws Error unless the request succeeds */
-export async function sendOk(service: StorageUnderTest, call: UserRequest): Promise<Response> {
+export async function sendOk(service: StorageEndpoint, call: UserRequest): Promise<Response> {
   const response = await send(service, call);
   if (response.status >= 300)
     throw new Error(`${call.method} ${call.path} returned ${response.status} ${response.bodyStart}`);

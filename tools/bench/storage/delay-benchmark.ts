@@ -3,60 +3,44 @@
  * the bystander.
  */
 
-import { DatabaseSync } from 'node:sqlite';
-import { setTimeout as wait } from 'node:timers/promises';
-import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
 import type { Benchmark } from '../benchmark.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
 import type { Workbench } from '../workbench.ts';
-import { startSqliteBaseline } from '../workers.ts';
-import { send, sendOk, type UserRequest } from './client.ts';
-import { type StorageUnderTest, startStorage } from './environment.ts';
-import { fillCollection } from './fill-records.ts';
+import { sendOk } from './client.ts';
+import { startStorage } from './environment.ts';
+import {
+  compareWithLargeUpload,
+  createLoads,
+  type Delays,
+  fillHeavyUser,
+  measureBystanderLatency,
+} from './heavy-user.ts';
 
 const [HEAVY_UID, BYSTANDER_UID] = [1, 2];
-const LONG_COLLECTION_RECORDS = 300_000;
-const BYSTANDER_PAUSE_MS = 5;
-const CONCURRENT_UPLOADS = 10;
-/**
- * How long to keep measuring after a load's last response. The service may still be running a SQLite checkpoint or
- * finishing a batch commit.
- */
-const SETTLE_MS = 1500;
-/** About the size of the largest upload. */
-const BASELINE_RECORDS = 3500;
-const BASELINE_MS = 2000;
 
-/** Compares the bystander's highest latency over all loads with the time that bare SQLite takes for one large upload. */
 export const storageDelay: Benchmark = {
   name: 'storage.delay',
   targetRatio: 4.8,
   lowerIsBetter: true,
-  run: async (bench) => {
-    const baselineWorker = startSqliteBaseline(bench);
-    const work = { file: `${bench.folder}/bare-delay.sqlite`, users: 1, records: bench.count(BASELINE_RECORDS) };
-    const measureBaseline = async () =>
-      1000 / (await baselineWorker.run({ ...work, ms: bench.ms(BASELINE_MS) })).perSecond;
-    const before = await measureBaseline();
-    // The loads take minutes, so they run once.
-    const { longestMs, details } = await measureLoads(bench);
-    const baseline = (before + (await measureBaseline())) / 2;
-    return { value: longestMs, baseline, ratio: longestMs / baseline, unit: 'ms', details };
-  },
+  run: (bench) => compareWithLargeUpload(bench, measureLoads),
 };
 
-async function measureLoads(bench: Workbench): Promise<{ longestMs: number; details: readonly string[] }> {
-  const fill = (file: string) =>
-    fillCollection(file, { uid: HEAVY_UID, name: 'long', records: bench.count(LONG_COLLECTION_RECORDS) });
+async function measureLoads(bench: Workbench): Promise<Delays> {
+  const fill = (file: string) => fillHeavyUser(bench, { file, uid: HEAVY_UID });
   const service = await startStorage(bench, { users: 2, recordsEach: 1, fill, reportsDelay: true });
+  const writeOrRead = (count: number) => {
+    const write = { method: 'POST', path: '/storage/tabs', body: `[{"id":"a","payload":"${count}"}]` } as const;
+    const read = { method: 'GET', path: '/info/collections' } as const;
+    return sendOk(service, { uid: BYSTANDER_UID, ...(count % 2 === 0 ? write : read) });
+  };
   const storageProcess = service.services.process('syncstorage');
   const details: string[] = [];
   let longestMs = 0;
-  for (const [name, load] of Object.entries(createLoads(bench, service))) {
+  for (const [name, load] of Object.entries(createLoads(bench, service, { file: service.file, uid: HEAVY_UID }))) {
     bench.progress(name);
     // Reset the service's event loop statistics.
     await readLoopDelay(storageProcess, { withCpu: true });
-    const maxLatencyMs = await measureBystanderLatency(service, () => load().then(() => wait(bench.ms(SETTLE_MS))));
+    const maxLatencyMs = await measureBystanderLatency(bench, load, writeOrRead);
     const { longest: loopDelayMs, longestCpu } = await readLoopDelay(storageProcess);
     details.push(
       `${name}: ${maxLatencyMs.toFixed(0)} ms; longest event loop delay ${loopDelayMs.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
@@ -64,92 +48,4 @@ async function measureLoads(bench: Workbench): Promise<{ longestMs: number; deta
     longestMs = Math.max(longestMs, maxLatencyMs);
   }
   return { longestMs, details };
-}
-
-/**
- * Returns the heavy user's loads by name. Their order matters, because later loads use the records of earlier loads.
- */
-function createLoads(bench: Workbench, service: StorageUnderTest): Readonly<Record<string, () => Promise<unknown>>> {
-  const sendAsHeavyUser = (method: UserRequest['method'], path: string, records?: readonly object[]) =>
-    sendOk(service, {
-      uid: HEAVY_UID,
-      method,
-      path,
-      ...(records === undefined ? {} : { body: JSON.stringify(records) }),
-    });
-  const uploadsPerBatch = bench.count(LIMITS.max_total_records / LIMITS.max_post_records);
-  const uploadBatch = async (name: string, recordsEach: number) => {
-    const payload = 'x'.repeat(Math.floor(LIMITS.max_post_bytes / recordsEach) - 30);
-    // `batch=true` starts a batch. The response contains the batch id for the following uploads.
-    let batch = 'true';
-    for (let upload = 0; upload < uploadsPerBatch; upload += 1) {
-      const records = Array.from({ length: recordsEach }, (_, index) => ({ id: `${index}-${upload}`, payload }));
-      const { bodyStart } = await sendAsHeavyUser('POST', `/storage/${name}?batch=${batch}`, records);
-      batch = /"batch":"([^"]+)"/.exec(bodyStart)?.[1] ?? '';
-    }
-    await sendAsHeavyUser('POST', `/storage/${name}?batch=${batch}&commit=true`, []);
-  };
-  const largeIds = Array.from({ length: uploadsPerBatch }, (_, upload) => `0-${upload}`);
-  // Build the large bodies in advance, so that building them does not inflate the latency that this process measures.
-  const manyIdsBody = Buffer.from(
-    JSON.stringify(Array.from({ length: bench.count(170_000) }, (_, index) => ({ id: index.toString(16) }))),
-  );
-  const nestedBody = Buffer.from('['.repeat(bench.count(1_300_000)) + ']'.repeat(bench.count(1_300_000)));
-  const flood = (body: Buffer) =>
-    Promise.all(
-      Array.from({ length: bench.count(CONCURRENT_UPLOADS) }, () =>
-        send(service, { uid: HEAVY_UID, method: 'POST', path: '/storage/forms', body }),
-      ),
-    );
-  return {
-    'no load': async () => undefined,
-    'batch of 10,000 records and 250 MiB': () => uploadBatch('many', LIMITS.max_post_records),
-    'batch of 100 records of 2.5 MiB, during a backup': async () => {
-      // An open read transaction simulates the backup.
-      using snapshot = new DatabaseSync(service.file, { readOnly: true });
-      snapshot.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
-      await uploadBatch('large', 1);
-    },
-    'new sortindex for those 100': () =>
-      sendAsHeavyUser(
-        'POST',
-        '/storage/large',
-        largeIds.map((id) => ({ id, sortindex: 1 })),
-      ),
-    'reading those 100 by id': () => sendAsHeavyUser('GET', `/storage/large?full=1&ids=${largeIds}`),
-    'deleting those 100 by id': () => sendAsHeavyUser('DELETE', `/storage/large?ids=${largeIds}`),
-    'lists and counts of 300,000 records': async () => {
-      for (const query of ['full=1', 'sort=index&older=1', 'offset=299999', 'limit=299999'])
-        await sendAsHeavyUser('GET', `/storage/long?${query}`);
-      await sendAsHeavyUser('GET', '/info/collection_counts');
-    },
-    '10 uploads of 170,000 ids': () => flood(manyIdsBody),
-    '10 uploads nested 1,300,000 deep': () => flood(nestedBody),
-    'deleting everything, then the largest batch again': async () => {
-      await sendAsHeavyUser('DELETE', '/storage');
-      await uploadBatch('many', LIMITS.max_post_records);
-    },
-  };
-}
-
-/** Alternates bystander writes and reads while the load runs, and returns their highest latency in ms. */
-async function measureBystanderLatency(service: StorageUnderTest, load: () => Promise<unknown>): Promise<number> {
-  let [maxLatencyMs, isDone] = [0, false];
-  const runBystander = async () => {
-    for (let count = 0; !isDone; count += 1) {
-      const write = { method: 'POST', path: '/storage/tabs', body: `[{"id":"a","payload":"${count}"}]` } as const;
-      const startedAt = performance.now();
-      await sendOk(service, {
-        uid: BYSTANDER_UID,
-        ...(count % 2 === 0 ? write : { method: 'GET', path: '/info/collections' }),
-      });
-      maxLatencyMs = Math.max(maxLatencyMs, performance.now() - startedAt);
-      await wait(BYSTANDER_PAUSE_MS);
-    }
-  };
-  const loading = load().finally(() => {
-    isDone = true;
-  });
-  await Promise.all([runBystander(), loading]);
-  return maxLatencyMs;
 }

@@ -1,51 +1,27 @@
-/**
- * Benchmarks of a box (the single-host deployment that `npm start` runs): startup time, memory use, and latency while a
- * service hangs.
- */
+/** Benchmarks of a box (the single-host deployment that `npm start` runs): startup time, and latency while a service hangs. */
 
-import { spawn } from 'node:child_process';
-import { mkdtemp } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createAccountsClient } from '../../app/client/client.ts';
-import { AccountsError } from '../../app/client/errors.ts';
-import { descendantProcesses } from '../../test/support/processes.ts';
-import { type Benchmark, compareWithBaseline } from './benchmark.ts';
-import { BENCH_PASSWORD, createHawkAccounts } from './hawk-accounts.ts';
-import { measureTreeMemory } from './memory.ts';
-import { manageProcess, timeCommand } from './processes.ts';
-import type { Workbench } from './workbench.ts';
+import { createAccountsClient } from '../../../app/client/client.ts';
+import { AccountsError } from '../../../app/client/errors.ts';
+import { descendantProcesses } from '../../../test/support/processes.ts';
+import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
+import { BENCH_PASSWORD } from '../hawk-accounts.ts';
+import { timeCommand } from '../processes.ts';
+import { startWithNpm } from './start.ts';
 
-const READY_LINE = /^ready (\S+)(?: \S+)? in \d+ ms$/m;
 const BARE_TIMEOUT_MS = 1000;
-const IDLE_MS = 5000;
-
-/** Memory of the idle process tree after one login. */
-export const boxMemory: Benchmark = {
-  name: 'box.memory',
-  targetRatio: 440,
-  lowerIsBetter: true,
-  run: async (bench) => {
-    const { url, pid } = await bench.shared(startBox);
-    const [signer] = await createHawkAccounts(url, 1);
-    await createAccountsClient({ url }).login({ email: signer?.email ?? '', password: BENCH_PASSWORD });
-    await wait(bench.ms(IDLE_MS));
-    const value = await measureTreeMemory(pid);
-    return { value, baseline: 1, ratio: value, unit: 'MB' };
-  },
-};
 
 /** Compares the time until `npm start` serves with the time that npm takes to start Node and load Fastify. */
 export const boxReady: Benchmark = {
   name: 'box.ready',
-  targetRatio: 3,
+  targetRatio: 2.2,
   lowerIsBetter: true,
   run: async (bench) => {
     const result = await compareWithBaseline(bench, {
       measureBaseline: () => timeCommand(bench, ['npm', 'exec', '--call', 'node --require fastify --eval 0'], {}),
       measure: async () => {
-        const { readyMs, stop } = await (bench.isBrief ? bench.shared(startBox) : startBox(bench));
-        if (!bench.isBrief) await stop();
+        const { readyMs, stop } = await startWithNpm(bench);
+        await stop();
         return readyMs;
       },
     });
@@ -62,7 +38,7 @@ export const boxUnavailable: Benchmark = {
   targetRatio: 1.95,
   lowerIsBetter: true,
   run: async (bench) => {
-    const { url, pid } = await bench.shared(startBox);
+    const { url, pid } = await startWithNpm(bench, { flags: ['--separate-processes'] });
     const account = { email: 'unavailable@example.org', password: BENCH_PASSWORD, preVerified: true };
     const { sessionToken } = await createAccountsClient({ url }).createAccount(account);
     const client = createAccountsClient({ url, retriesMax: 0 });
@@ -99,31 +75,4 @@ async function measureLatency(request: () => Promise<unknown>): Promise<number> 
     if (!(error instanceof AccountsError && error.statusCode === 503)) throw error;
   });
   return performance.now() - startedAt;
-}
-
-interface Box {
-  readonly url: string;
-  readonly pid: number;
-  /** Time from spawn to the ready line. */
-  readonly readyMs: number;
-  stop(): Promise<void>;
-}
-
-/** Runs `npm start` in a checkout, and waits for its ready line. */
-export async function startBox(bench: Workbench, cwd = process.cwd()): Promise<Box> {
-  const startedAt = performance.now();
-  const dataFolder = await mkdtemp(join(bench.folder, 'data-'));
-  const args = ['start', '--', '--port', '0', '--mail-port', '0', '--data', dataFolder];
-  const { pid, child, kill } = manageProcess(bench, 'npm start', (output) =>
-    spawn('npm', args, { cwd, stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
-  );
-  let stdout = '';
-  const url = await new Promise<string>((resolve) => {
-    child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
-      stdout += chunk;
-      const [, readyUrl] = READY_LINE.exec(stdout) ?? [];
-      if (readyUrl !== undefined) resolve(readyUrl);
-    });
-  });
-  return { url, pid, readyMs: performance.now() - startedAt, stop: kill };
 }
