@@ -28,6 +28,7 @@ interface Options {
   readonly store?: string;
   readonly https?: boolean;
   readonly fill?: boolean;
+  readonly separateProcesses?: boolean;
   readonly profile: ProfileName;
   readonly for?: number;
   readonly scale?: number;
@@ -51,6 +52,7 @@ const options = new Command('npm run loadtest --')
   )
   .option('--https', 'send the requests to --target box over TLS')
   .option('--fill', "first give every account of --target box a typical user's Sync data")
+  .option('--separate-processes', 'run each service of --target box in its own process, as a box on AWS does')
   .addOption(new Option('--profile <name>', 'the shape of the load').choices(Object.keys(PROFILES)).default('smoke'))
   .option('--for <duration>', "total duration, for example 30s or 5m (default: the profile's duration)", parseDuration)
   .option('--scale <share>', 'fraction of the full load to send (default: depends on the target)', parseScale)

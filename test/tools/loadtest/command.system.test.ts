@@ -43,7 +43,7 @@ test(
     expect(result.criteria[1]?.measured).toMatch(/^10 active sessions .*, 100 idle connections \(\d+ of 100 checks/);
     expect(result.errors.map(({ error }) => error)).not.toContain('the connection had been closed');
     expect(result.criteria[7]?.measured).toContain(', 0 wrong');
-    expect(result.cpu.map(({ role }) => role)).toEqual(expect.arrayContaining(['webhead', 'keysigner', 'dbwriter']));
+    expect(result.cpu).toContainEqual({ role: 'box', cores: expect.any(Number), needed: null });
     expect(result.hop?.samples).toBeGreaterThan(0);
     expect(readFileSync(report, 'utf8')).toContain('sync-token.returning');
     expect(run.leftovers()).toEqual([]);

@@ -28,11 +28,13 @@ function chooseFault({ url, socket }) {
 }
 
 if (program === 'box.js') {
-  // A box does not pass its environment on to its services.
+  // With separate processes, a box does not pass its environment on to its services.
   const { fork } = childProcess;
   const env = { MISBEHAVE, NODE_OPTIONS: `--require ${JSON.stringify(__filename)}` };
   childProcess.fork = (path, args, options) => fork(path, args, { ...options, env: { ...options.env, ...env } });
-} else if (/^(webhead|tokenserver)/.test(program)) {
+}
+
+if (/^(box|webhead|tokenserver)/.test(program)) {
   const { emit } = Server.prototype;
   Server.prototype.emit = function (event, ...args) {
     const [request, response] = args;

@@ -109,6 +109,11 @@ describe('targets', () => {
   test('so does a remote mail sink', () =>
     expect(choose('http://127.0.0.1', { mailUrl: 'http://mail.example.org' })).rejects.toThrow('--allow-remote'));
 
+  test('--separate-processes is refused for a server that the load test does not start', () =>
+    expect(choose('http://127.0.0.1', { separateProcesses: true })).rejects.toThrow(
+      '--separate-processes needs --target box',
+    ));
+
   test.each([
     ['prod', 'prod keeps data'],
     ['bx', 'got "bx", allowed: box, rehearsal'],

@@ -20,22 +20,24 @@ test(
     const judged = criteria.filter(({ verdict }) => verdict !== 'not-measurable');
     expect(judged.map(({ name }) => name)).toEqual(['stored accounts', 'errors']);
     expect(capacity).toMatchObject({ mix: 'today', usersSent: 1000, notSent: [] });
-    expect(capacity?.limits.map(({ name }) => name)).toContain('the one thread of syncstorage');
+    expect(capacity?.limits.map(({ name }) => name)).toContain('the one thread of box');
   },
   RUN_MS_MAX,
 );
 
 test(
-  'a box with Sync data gets right responses over TLS',
+  'a box in separate processes with Sync data gets right responses over TLS, and CPU time by service',
   async () => {
     const load = ['--mix', 'today', '--users', '500', '--accounts', '20', '--for', '5s'];
-    const run = startLoadTest(folder, ['--target', 'box', '--https', '--fill', ...load]);
+    const run = startLoadTest(folder, ['--target', 'box', '--separate-processes', '--https', '--fill', ...load]);
     await run.exitCode;
-    const { target, steps, capacity } = run.result();
-    expect(target).toBe('box over HTTPS with Sync data');
+    const { target, steps, capacity, cpu } = run.result();
+    expect(target).toBe('box in separate processes over HTTPS with Sync data');
     expect(steps.flatMap((step) => step.requests).filter(({ wrong }) => wrong > 0)).toEqual([]);
     expect(run.output).toMatch(/^[1-9]\d* of the users with Sync data were active$/m);
     expect(capacity?.notSent).not.toContain('tabs-write');
+    expect(cpu.map(({ role }) => role)).toEqual(expect.arrayContaining(['box', 'webhead', 'keysigner', 'dbwriter']));
+    expect(capacity?.limits.map(({ name }) => name)).toContain('the one thread of syncstorage');
   },
   RUN_MS_MAX,
 );

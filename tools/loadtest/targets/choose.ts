@@ -18,8 +18,9 @@ interface TargetOptions extends BoxOptions {
 
 /** @throws Error that lists the allowed values if `text` is not a known target. */
 export async function chooseTarget(text: string, options: TargetOptions): Promise<Target> {
-  const { mailUrl, allowRemote } = options;
-  const boxOption = (['store', 'https', 'fill'] as const).find((name) => options[name] !== undefined);
+  const { mailUrl, allowRemote, store, https, fill, separateProcesses } = options;
+  const boxOptions = Object.entries({ store, https, fill, 'separate-processes': separateProcesses });
+  const [boxOption] = boxOptions.find(([, value]) => value !== undefined) ?? [];
   if (boxOption !== undefined && text !== 'box') throw new Error(`--${boxOption} needs --target box, got "${text}"`);
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? ''))
     return urlTarget(parseServiceUrl(text), { mailUrl, isAllowed: (host) => allowRemote || isDisposable(host) });

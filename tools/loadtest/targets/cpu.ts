@@ -11,8 +11,8 @@ import type { BusyCores, MeasureCpu } from './target.ts';
 
 /** Linux counts CPU time in /proc in hundredths of a second. */
 const TICK_MS = 10;
-/** The services of a box that run as one process and do their work on its main thread. */
-const SINGLE_THREADED_ROLES = ['syncstorage', 'dbwriter', 'tokenserver'];
+/** The processes of a box that exist once, and do their work on the main thread. */
+const SINGLE_THREADED_ROLES = ['box', 'syncstorage', 'dbwriter', 'tokenserver'];
 /** A prime, so that the samples do not fall in step with the load. */
 const STATE_SAMPLE_MS = 47;
 
@@ -36,48 +36,60 @@ export function cpuFromCounters(readCounters: () => Promise<readonly CpuCounter[
 }
 
 /**
- * Measures the processes of a box. SQLite blocks a service's thread until each commit is on disk, so a single-threaded
- * service's utilization also counts the share of samples in which it waits for the disk (state D).
+ * Measures the processes of a box. The role `box` is its own process, which runs or supervises the services.
+ * A single-threaded role's utilization is that of its main thread, and so excludes password hashes.
  */
 export function cpuOfBox(pid: number): MeasureCpu {
   return async (seconds, signal) => {
-    const counters = (await readDescendantCounters(pid)).filter(({ role }) => SINGLE_THREADED_ROLES.includes(role));
-    const diskWaits = new Map(counters.map(({ role }) => [role, 0]));
-    let samples = 0;
-    const timer = setInterval(async () => {
-      samples += 1;
-      for (const { id, role } of counters)
-        if ((await readProcFile(`${id}/stat`)).includes(') D ')) diskWaits.set(role, (diskWaits.get(role) ?? 0) + 1);
-    }, STATE_SAMPLE_MS);
-    const measure = cpuFromCounters(() => readDescendantCounters(pid));
-    const busy = await measure(seconds, signal).finally(() => clearInterval(timer));
+    const limited = (await readTreeCounters(pid)).filter(({ role }) => SINGLE_THREADED_ROLES.includes(role));
+    const [busy, utilizations] = await Promise.all([
+      cpuFromCounters(() => readTreeCounters(pid))(seconds, signal),
+      Promise.all(limited.map(async ({ id, role }) => [role, await measureMainThread(id, seconds, signal)] as const)),
+    ]);
+    const utilizationByRole = new Map(utilizations);
     return busy.map((sample) => {
-      const waits = diskWaits.get(sample.role);
-      return waits === undefined ? sample : { ...sample, utilization: sample.cores + waits / Math.max(1, samples) };
+      const utilization = utilizationByRole.get(sample.role);
+      return utilization === undefined || Number.isNaN(utilization) ? sample : { ...sample, utilization };
     });
   };
+}
+
+/**
+ * SQLite blocks the thread until each commit is on disk, so the result also counts the share of samples in which the
+ * thread waits for the disk (state D).
+ * @returns the share of the time in which the thread was busy, or NaN if the process has exited
+ */
+async function measureMainThread(pid: string, seconds: number, signal: AbortSignal): Promise<number> {
+  const readStat = () => readProcFile(`${pid}/task/${pid}/stat`);
+  const initialCpuMs = parseCpuMs(await readStat());
+  let [samples, diskWaits] = [0, 0];
+  const timer = setInterval(async () => {
+    samples += 1;
+    if ((await readStat()).includes(') D ')) diskWaits += 1;
+  }, STATE_SAMPLE_MS);
+  await sleep(1000 * seconds, undefined, { signal }).finally(() => clearInterval(timer));
+  return (parseCpuMs(await readStat()) - initialCpuMs) / 1000 / seconds + diskWaits / Math.max(1, samples);
 }
 
 const readProcFile = (path: string) => readFile(`/proc/${path}`, 'utf8').catch(() => '');
 
 /**
- * Reads the CPU counters of all descendants of `pid`. A process's role is its script name, except that the password
+ * Reads the CPU counters of a process and its descendants. A process's role is its script name, except that the password
  * hashing process (stretcher) counts toward the HTTP service (webhead). Returns an empty list if /proc is unavailable.
  */
-async function readDescendantCounters(pid: number): Promise<readonly CpuCounter[]> {
-  const children = (await readProcFile(`${pid}/task/${pid}/children`)).split(' ').filter(Boolean);
-  const counters = children.map(async (id) => {
-    const [command, stat] = await Promise.all([readProcFile(`${id}/cmdline`), readProcFile(`${id}/stat`)]);
-    const role = /^[^\0]*mysqld\0/.test(command)
-      ? 'mysql'
-      : /([\w-]+)\.js\0/.exec(command)?.[1]?.replace('stretcher', 'webhead');
-    const cpuMs = parseCpuMs(stat);
-    return [
-      ...(role === undefined || Number.isNaN(cpuMs) ? [] : [{ id, role, cpuMs }]),
-      ...(await readDescendantCounters(Number(id))),
-    ];
-  });
-  return (await Promise.all(counters)).flat();
+async function readTreeCounters(pid: number): Promise<readonly CpuCounter[]> {
+  const [command, stat, children] = await Promise.all([
+    readProcFile(`${pid}/cmdline`),
+    readProcFile(`${pid}/stat`),
+    readProcFile(`${pid}/task/${pid}/children`),
+  ]);
+  const role = /^[^\0]*mysqld\0/.test(command)
+    ? 'mysql'
+    : /([\w-]+)\.js\0/.exec(command)?.[1]?.replace('stretcher', 'webhead');
+  const cpuMs = parseCpuMs(stat);
+  const own = role === undefined || Number.isNaN(cpuMs) ? [] : [{ id: String(pid), role, cpuMs }];
+  const childPids = children.split(' ').filter(Boolean).map(Number);
+  return [...own, ...(await Promise.all(childPids.map(readTreeCounters))).flat()];
 }
 
 export interface MeteredInstance {

@@ -37,13 +37,20 @@ export interface BoxOptions {
   readonly https?: boolean;
   /** Whether every seeded account gets a typical user's Sync data. */
   readonly fill?: boolean;
+  readonly separateProcesses?: boolean;
 }
 
 export function boxTarget(options: BoxOptions = {}): Target {
-  const { store, https, fill } = options;
+  const { store, https, fill, separateProcesses } = options;
   if (fill && store === 'mysql') throw new Error('--fill needs --store sqlite');
   return {
-    name: ['box', store === 'mysql' && 'on MySQL', https && 'over HTTPS', fill && 'with Sync data']
+    name: [
+      'box',
+      separateProcesses && 'in separate processes',
+      store === 'mysql' && 'on MySQL',
+      https && 'over HTTPS',
+      fill && 'with Sync data',
+    ]
       .filter(Boolean)
       .join(' '),
     topology: undefined,
@@ -63,7 +70,7 @@ export function boxTarget(options: BoxOptions = {}): Target {
       const assignSyncData = fill ? await fillSyncData(dataDir, requirements.accounts, context) : undefined;
       context.log('starting a box');
       // Only a box on plain HTTP can be seeded, because any other may be in production.
-      const seededBox = await startBox(dataDir, { store }, context);
+      const seededBox = await startBox(dataDir, { ...options, https: false }, context);
       const storeProgram = localProgram('loadtest-store', context);
       await seed(storeProgram, ['--secret', secret, '--data-dir', dataDir], requirements.accounts, context);
       if (https) await seededBox.stop();
@@ -193,12 +200,13 @@ function localProgram(name: string, context: RunContext, variables?: NodeJS.Proc
   };
 }
 
-async function startBox(dataDir: string, { store, https }: BoxOptions, context: RunContext) {
+async function startBox(dataDir: string, { store, https, separateProcesses }: BoxOptions, context: RunContext) {
   const storeArgs = store === 'mysql' ? ['--store', store, '--mysqld', await findMysqld()] : [];
   const portArgs = ['--port', '--mail-port', '--storage-port'].flatMap((option) => [option, '0']);
+  const flags = [...(https ? ['--https'] : []), ...(separateProcesses ? ['--separate-processes'] : [])];
   const { child, lines, failure, stop } = spawnProgram(
     'box',
-    ['--data', dataDir, '--loadtest', ...portArgs, ...storeArgs, ...(https ? ['--https'] : [])],
+    ['--data', dataDir, '--loadtest', ...portArgs, ...storeArgs, ...flags],
     context,
   );
   const timer = setTimeout(() => child.kill(), START_TIMEOUT_MS);
