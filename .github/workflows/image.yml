@@ -70,6 +70,9 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          gh release view "$GITHUB_REF_NAME" >/dev/null ||
-            gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'CHANGELOG.md has the upgrade notes.'
-          gh release upload "$GITHUB_REF_NAME" "dist/picl-idp-${GITHUB_REF_NAME#v}.tar.gz" --clobber
+          archive="dist/picl-idp-${GITHUB_REF_NAME#v}.tar.gz"
+          if gh release view "$GITHUB_REF_NAME" >/dev/null; then
+            gh release upload "$GITHUB_REF_NAME" "$archive" --clobber
+          else
+            gh release create "$GITHUB_REF_NAME" "$archive" --verify-tag --notes 'CHANGELOG.md has the upgrade notes.'
+          fi

@@ -68,7 +68,7 @@ export function writeStandalone({ root, release }: Sources, folder: string): voi
 /** Collects the license files of all production dependencies, because bundling removes their copyright notices. */
 function thirdPartyLicenses(root: string): string {
   const sections = new Set<string>();
-  for (const [folder, { name, version, license = 'see below' }] of readInstalledPackages(root)) {
+  for (const [folder, { name, version, license = 'unknown' }] of readInstalledPackages(root)) {
     if (folder === root) continue;
     const files = readdirSync(folder, { withFileTypes: true }).filter(
       (entry) => entry.isFile() && LICENSE_FILE.test(entry.name),
