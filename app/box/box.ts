@@ -219,7 +219,7 @@ async function startAll(
     data.release();
   });
   const cassandra =
-    config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, ending: shutdown }) : undefined;
+    config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, shutdown }) : undefined;
   const mysql =
     storeKindOf(config) === 'mysql'
       ? await (await import('./mysql/start.ts')).startBoxMysql({ ...context, log: output.log })
@@ -262,7 +262,7 @@ function loadRoleRunner(config: BoxConfig): Promise<{ createRoleRunner: (context
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */
 async function bringUpCassandra(
   { config, data, ports, keyring, output: { log } }: StartContext,
-  { children, ending: shutdown }: { children: Stoppable[]; ending: Shutdown },
+  { children, shutdown }: { children: Stoppable[]; shutdown: Shutdown },
 ): Promise<CassandraConnection> {
   const fail = (fields: LogFields) => {
     log.fatal({ ...fields, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');

@@ -10,7 +10,9 @@ export const BOX_NODE_FLAGS = ['--max-semi-space-size=2', '--disable-warning=Exp
  * @param release the release directory
  */
 export function launchBox(release: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): void {
-  process.execve?.(process.execPath, [process.execPath, ...BOX_NODE_FLAGS, join(release, 'box.js'), ...args], {
+  if (process.execve === undefined)
+    throw new Error(`the server does not run on ${process.platform}: use the container`);
+  process.execve(process.execPath, [process.execPath, ...BOX_NODE_FLAGS, join(release, 'box.js'), ...args], {
     // Saves memory: by default, glibc creates a malloc arena per thread.
     MALLOC_ARENA_MAX: '2',
     ...process.env,

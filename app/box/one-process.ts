@@ -9,10 +9,10 @@ import {
 } from '../platform/lifecycle.ts';
 import type { Log } from '../platform/log.ts';
 import { summarizeSuppressedLines } from '../platform/log-limit.ts';
+import type { PortSharing } from '../platform/main-port.ts';
 import { logMetrics } from '../platform/metrics.ts';
 import { pathPrefixOf } from '../platform/path-prefix.ts';
 import { enableRequestReports } from '../platform/prometheus.ts';
-import type { PortSharing } from '../platform/shared-port.ts';
 import type { RoleRunner, RunnerContext } from './role-runner.ts';
 import type { Role } from './roles.ts';
 

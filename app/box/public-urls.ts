@@ -10,7 +10,7 @@ import type { BoxConfig } from './config.ts';
 import { httpGet } from './health-checks.ts';
 import type { BoxPlan } from './roles.ts';
 
-/** By then, a proxy that has started together with the box has its certificate. */
+/** For a box whose heartbeat nobody requests. By then, a proxy that has started with it has its certificate. */
 const FIRST_CHECK_AFTER_MS = MINUTE_MS;
 /** A passing check is repeated rarely, because its requests appear in the log and metrics as rejected. */
 const REPEAT_AFTER_PASS_MS = HOUR_MS;
@@ -50,20 +50,20 @@ export function publicProbes(
 }
 
 /**
- * Checks the URLs a minute after the start. Each problem is logged once.
- * @returns a function that repeats the check if it is due, and never rejects
+ * Checks the URLs within a minute. Each problem is logged once, and so is the recovery.
+ * @returns a function for each heartbeat to call, which checks them if that is due and never rejects
  */
 export function watchPublicUrls(
   probes: readonly Probe[],
-  { ca, log, now = () => performance.now() }: { ca: string | undefined; log: Log; now?: () => number },
+  { ca, log }: { ca: string | undefined; log: Log },
 ): () => Promise<void> {
   let dueAt = 0;
   let lastProblem: string | undefined;
   const check = async () => {
-    if (now() < dueAt) return;
+    if (performance.now() < dueAt) return;
     dueAt = Number.POSITIVE_INFINITY;
     const problem = await findProblem(probes, ca);
-    dueAt = now() + (problem === undefined ? REPEAT_AFTER_PASS_MS : REPEAT_AFTER_FAILURE_MS);
+    dueAt = performance.now() + (problem === undefined ? REPEAT_AFTER_PASS_MS : REPEAT_AFTER_FAILURE_MS);
     if (problem === lastProblem) return;
     lastProblem = problem;
     if (problem === undefined) log.info('the public URLs lead to this server now');

@@ -1,6 +1,6 @@
 /** What `one-process.ts` and `separate-processes.ts` have in common: the two ways to run the services of a box. */
 
-import type { PortSharing } from '../platform/shared-port.ts';
+import type { PortSharing } from '../platform/main-port.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { Output } from './output.ts';
 import type { BoxPlan, Role } from './roles.ts';

@@ -12,16 +12,16 @@ export type Stoppable = Pick<Child, 'stop'> & Partial<Pick<Child, 'expectExit'>>
 
 export interface Shutdown {
   hasBegun(): boolean;
-  /** Stops everything in reverse start order, then exits. A later call exits immediately. */
+  /** Stops everything in reverse start order, then exits. Another call, a second or more later, exits at once. */
   exit(code: number): Promise<void>;
 }
 
 /**
  * Installs the process's handlers.
  * @param children the caller appends to this list
- * @param release runs last
+ * @param cleanUp runs last
  */
-export function createShutdown(children: readonly Stoppable[], log: Log, release: () => Promise<void>): Shutdown {
+export function createShutdown(children: readonly Stoppable[], log: Log, cleanUp: () => Promise<void>): Shutdown {
   let begunAt: number | undefined;
   const exit = async (code: number) => {
     if (begunAt !== undefined) {
@@ -36,7 +36,7 @@ export function createShutdown(children: readonly Stoppable[], log: Log, release
         log.error({ err }, 'stop failed');
         exitCode ||= EXIT_FAILURE;
       });
-    await release();
+    await cleanUp();
     process.exit(exitCode);
   };
   // Exit at once, because the state is unknown. Acknowledged writes are already durable, and child processes exit with

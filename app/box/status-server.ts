@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { createHttpServer, tlsFiles } from '../platform/http-server.ts';
-import type { PortSharing } from '../platform/shared-port.ts';
+import type { PortSharing } from '../platform/main-port.ts';
 import { createConnectPage } from './connect-page.ts';
 import type { ExternalAccounts } from './external-accounts-files.ts';
 import { listenHostOf } from './listening.ts';

@@ -8,7 +8,8 @@ import { createSiteResolver } from './client-sites.ts';
 /** The socket inactivity timeout during a request. */
 export const STALLED_MS = 60_000;
 /**
- * The maximum number of request headers. Firefox sends about 10, and a proxy adds a few. Further headers are ignored.
+ * The maximum number of request headers. Firefox sends about 10, and a proxy adds a few. Node ignores or
+ * rejects further headers, depending on its version.
  */
 export const HEADERS_MAX = 100;
 /**

@@ -43,7 +43,7 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
   const allSockets = trackSockets(app, 'connection');
   // Connections without a request yet. With TLS, requests arrive on the TLS socket rather than the TCP socket.
   const socketsWithoutRequest = trackSockets(app, app.server instanceof TlsServer ? 'secureConnection' : 'connection');
-  // Not a hook, which would miss the requests for other services on a shared port.
+  // Not a hook, which would miss the requests for other services on a box's main port.
   app.server.on('request', ({ socket }) => socketsWithoutRequest.delete(socket));
   // Set the header when responding, so that it also covers requests that were in flight when shutdown began.
   app.addHook('onSend', (_request, reply, _payload, done) => {

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream';
 import { withoutBrackets } from './addresses.ts';
 import type { Log } from './log.ts';
 import { limitedLog } from './log-limit.ts';
-import { type PortSharing, respondUnavailable } from './shared-port.ts';
+import { type PortSharing, respondUnavailable } from './main-port.ts';
 
 /** The box passes the {@link Forwarding} to the webhead in this variable, as JSON. */
 export const FORWARDING_VARIABLE = 'BOX_FORWARDING';
@@ -72,8 +72,10 @@ function createForwarder(origin: URL, ca: Buffer | undefined, log: Log): Request
   return (request, response) => {
     try {
       forward(request, response);
-    } catch {
-      // Node's client is stricter than its server, and throws on what it cannot send.
+    } catch (error) {
+      // Node's client is stricter than its server, and throws on what it cannot send. Its message quotes the request.
+      const { code } = error as NodeJS.ErrnoException;
+      limitedLog(log, code).warn({ code }, 'returned 400: cannot forward a request');
       response.writeHead(400, { connection: 'close' }).end();
     }
   };

@@ -9,11 +9,11 @@ import { cachedCall } from './bounded-calls.ts';
 import { prepareDraining } from './draining.ts';
 import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
 import type { Log } from './log.ts';
+import { type PortSharing, sharePort } from './main-port.ts';
 import { metricsOf } from './metrics.ts';
 import { reportRequests } from './prometheus.ts';
 import { assignRequestIds } from './request-id.ts';
 import { measureRequests } from './request-metrics.ts';
-import { type PortSharing, sharePort } from './shared-port.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
 
 /**

@@ -20,7 +20,7 @@ const API_VERSION = /\/(1\.0|1\.5)\//;
 /** Captures the path of a request target, which may be an absolute URL. */
 const TARGET_PATH = /^(?:https?:\/\/[^/?#]*)?([^?#]*)/i;
 /** Without `Retry-After`, Firefox backs off for up to 30 minutes after a 503. */
-const RETRY_AFTER_SECONDS = '10';
+export const RETRY_AFTER_SECONDS = 10;
 
 export interface PortSharing {
   /** Undefined if the box does not run the service. */
@@ -31,14 +31,14 @@ export interface PortSharing {
   readonly log: Log;
 }
 
-interface SharedPortOptions extends PortSharing {
+interface MainPortOptions extends PortSharing {
   /** Serves the owner's requests. */
   readonly listener: RequestListener;
   readonly isDraining: () => boolean;
 }
 
 /** Adds the request listener to a server that has none yet. */
-export function sharePort(server: Server, options: SharedPortOptions): Server {
+export function sharePort(server: Server, options: MainPortOptions): Server {
   const {
     listener: owner,
     tokenserver = owner,
@@ -76,6 +76,6 @@ function serviceOf(target: string, pathPrefix: string): 'owner' | 'tokenserver' 
 
 /** Responds in place of a service that is down or disabled. */
 export const respondUnavailable: RequestListener = (_request, response) => {
-  response.writeHead(503, { 'content-type': 'application/json', 'retry-after': RETRY_AFTER_SECONDS });
+  response.writeHead(503, { 'content-type': 'application/json', 'retry-after': String(RETRY_AFTER_SECONDS) });
   response.end('{"status":"error"}');
 };

@@ -7,7 +7,7 @@ import type { FastifyInstance, onResponseHookHandler } from 'fastify';
 import type { Log } from './log.ts';
 import { HEALTH_CHECK_PATH } from './request-metrics.ts';
 
-/** The supervisor sets this variable to the service's name if metrics are enabled. */
+/** With separate processes, the box sets this variable to the service's name if metrics are enabled. */
 export const METRICS_SERVICE_VARIABLE = 'BOX_METRICS_SERVICE';
 export const REQUESTS_METRIC = 'picl_idp_http_requests_total';
 export const DURATION_METRIC = 'picl_idp_http_request_duration_seconds';

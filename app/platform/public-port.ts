@@ -7,8 +7,12 @@ import { limitedLog } from './log-limit.ts';
 
 /** More than the requests that all services together admit, so that there is an idle connection to evict. */
 export const PUBLIC_CONNECTIONS_MAX = 1024;
-/** Each chunk takes hundreds of bytes, however short it is. The largest body, 16 KiB, needs about 30 packets. */
-const BODY_CHUNKS_MAX = 128;
+/**
+ * Each chunk of a body takes hundreds of bytes of memory, however short it is. Beyond a first allowance, the chunks must
+ * have the average size of the smallest TCP segments.
+ */
+const FREE_CHUNKS = 128;
+const BYTES_PER_CHUNK_MIN = 512;
 
 interface PortGuard {
   readonly connections: Connections;
@@ -19,7 +23,7 @@ interface PortGuard {
 export function guardPort(server: Server, log: Log, connectionsMax = PUBLIC_CONNECTIONS_MAX): PortGuard {
   const report = (reason: string) => limitedLog(log, reason).warn({ reason }, 'closed a connection');
   const connections = limitConnections(server, report, connectionsMax);
-  // Node has one timeout per server, and a shared port raises it for uploads.
+  // Node has one timeout per server, and the main port raises it for uploads.
   const { requestTimeout } = server;
 
   const limitBody = (request: IncomingMessage, response: ServerResponse) => {
@@ -29,11 +33,13 @@ export function guardPort(server: Server, log: Log, connectionsMax = PUBLIC_CONN
     }, requestTimeout).unref();
     response.on('close', () => clearTimeout(timer));
     let chunks = 0;
+    let bytes = 0;
     // Unlike `on`, this does not start the stream before the service is ready to read it.
-    request.prependListener('data', () => {
+    request.prependListener('data', ({ length }: Buffer | string) => {
       chunks += 1;
-      if (chunks !== BODY_CHUNKS_MAX + 1) return;
-      report(`a request body has more than ${BODY_CHUNKS_MAX} chunks`);
+      bytes += length;
+      if (chunks <= FREE_CHUNKS + bytes / BYTES_PER_CHUNK_MIN || request.destroyed) return;
+      report('a request body has too many small chunks');
       request.destroy();
     });
   };

@@ -7,7 +7,7 @@ import { portOf, verifyHawkMac } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
-import { UPLOAD_TIMEOUT_MS, WIPE_ON_404_PATHS } from '../../platform/shared-port.ts';
+import { RETRY_AFTER_SECONDS, UPLOAD_TIMEOUT_MS, WIPE_ON_404_PATHS } from '../../platform/main-port.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { createConflicts } from './conflicts.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
@@ -20,8 +20,6 @@ import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
 import { formatSyncTime, laterTime, toSyncTime } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
 
-/** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
-const RETRY_AFTER_SECONDS = 10;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
 

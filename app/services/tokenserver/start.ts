@@ -38,7 +38,7 @@ import { createIssuers } from './proofs/issuers.ts';
 import { createTokenServer } from './server.ts';
 import { type AssertionVerifier, createAssertionVerifier, createCanary } from './signature-verifier.ts';
 
-const CONNECTIONS_MAX = 32;
+const DBWRITER_CONNECTIONS_MAX = 32;
 const ISSUER_CONNECTIONS_MAX = 8;
 const ISSUER_TIMEOUT_MS = 5000;
 const MAX_ISSUER_RESPONSE_BYTES = 65_536;
@@ -52,7 +52,7 @@ export async function startTokenserver({ log, environment }: ServiceContext): Pr
     {
       url: config.TOKENSERVER_DBWRITER_URL,
       secrets: await readPairSecrets(config.TOKENSERVER_DBWRITER_SECRET),
-      connectionsMax: CONNECTIONS_MAX,
+      connectionsMax: DBWRITER_CONNECTIONS_MAX,
       callsMax: config.TOKENSERVER_CALLS_MAX,
       timeoutMs: config.TOKENSERVER_CALL_MS_MAX,
       log,
