@@ -2,7 +2,6 @@
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import axe, { type AxeResults } from 'axe-core';
-import { encodeQR } from 'qr';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { simulateFirefox } from '../../support/simulated-firefox.ts';
 import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.ts';
@@ -15,7 +14,7 @@ const DISPLAYS = [
 ] as const;
 
 /** Returns one line per violation in the current view. */
-export async function findViolations(on: OpenedPages): Promise<readonly string[]> {
+export async function findViolations(on: Pick<OpenedPages, 'page'>): Promise<readonly string[]> {
   const found: string[] = [];
   for (const { colorScheme, width } of DISPLAYS) {
     await on.page.emulateMedia({ colorScheme });
@@ -52,15 +51,15 @@ export function accessibilityCases(on: OpenedPages): void {
     );
 
     test.each(['en-US', 'pt-BR'])(
-      'on the page for connecting a device in %s, whose QR code holds only the URL',
+      'on the page for connecting a device in %s, which has no steps for phones at a loopback URL',
       async (locale) => {
         await on.openAnew({ locale });
         await on.context.addInitScript({ content: axe.source });
         await on.page.goto(`${on.accountsUrl}/connect_another_device?email=ana%40example.org&uid=1`);
         expect(await findViolations(on)).toEqual([]);
-        expect(await on.page.locator('ol').count()).toBe(3);
-        const image = await on.page.locator('#qr-code').getAttribute('src');
-        expect(image).toBe(encodeQR(on.accountsUrl, 'data-url', { border: 4, scale: 5 }));
+        expect(await on.page.locator('#server-url').textContent()).toBe(on.accountsUrl);
+        expect(await on.page.locator('ol').count()).toBe(1);
+        expect(await on.page.locator('#qr-code').count()).toBe(0);
       },
       STEP_MS,
     );

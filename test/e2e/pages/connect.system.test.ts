@@ -1,0 +1,146 @@
+/** Tests the page for connecting a device in Chromium: at a public URL, and on a box with `--accounts`. */
+
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import axe from 'axe-core';
+import { type FastifyInstance, fastify } from 'fastify';
+import type { Browser, Page } from 'playwright-core';
+import { encodeQR } from 'qr';
+import { createConnectPage } from '../../../app/box/connect-page.ts';
+import { findPorts } from '../../../app/box/ports.ts';
+import { readPages, registerPages } from '../../../app/services/webhead/pages/pages.ts';
+import { buildPages } from '../../../cli/release/pages.ts';
+import { type AccountsStandIn, startAccountsStandIn } from '../../support/accounts-stand-in.ts';
+import { startBox, type TestBox } from '../../support/box.ts';
+import { hasBrowser, problemsIn, startBrowser } from '../../support/browser.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { findViolations } from './accessibility-cases.ts';
+
+jest.setTimeout(120_000);
+
+const PUBLIC_URL = 'https://synchronization.of.a.household.example.test';
+const TOKENS_URL = `${PUBLIC_URL}/1.0/sync/1.5`;
+const LANGUAGES = [
+  { locale: 'en-US', language: 'en', title: 'Connect a device' },
+  { locale: 'pt-BR', language: 'pt-BR', title: 'Conectar um dispositivo' },
+];
+const NO_DNS = '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1';
+
+const qrCodeOf = (url: string) => encodeQR(url, 'data-url', { border: 4, scale: 5 });
+const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents();
+
+(hasBrowser() ? describe : describe.skip)('the connect page', () => {
+  const pagesFolder = tempDir();
+  let browser: Browser;
+  let problems: readonly string[] = [];
+  beforeAll(async () => {
+    buildPages({ root: process.cwd(), folder: pagesFolder });
+    browser = await startBrowser({ args: ['--no-sandbox', '--disable-dev-shm-usage', NO_DNS] });
+  });
+  afterAll(() => browser?.close());
+  afterEach(async () => {
+    for (const context of browser.contexts()) await context.close();
+    expect(problems).toEqual([]);
+  });
+
+  /** @param app responds to the page's requests, in place of the network */
+  async function openPage(url: string, locale: string, app?: FastifyInstance): Promise<Page> {
+    const context = await browser.newContext({ locale });
+    problems = problemsIn(context);
+    await context.addInitScript({ content: axe.source });
+    if (app !== undefined)
+      await context.route('**', async (route) => {
+        const response = await app.inject({ url: route.request().url(), headers: { 'accept-language': locale } });
+        const headers = response.headers as Record<string, string>;
+        await route.fulfill({ status: response.statusCode, headers, body: response.rawPayload });
+      });
+    const page = await context.newPage();
+    await page.goto(url);
+    return page;
+  }
+
+  async function expectUsable(page: Page, { language, title }: (typeof LANGUAGES)[number]): Promise<void> {
+    expect(await page.locator('html').getAttribute('lang')).toBe(language);
+    expect(await page.locator('h1').textContent()).toBe(title);
+    // The page has this width only if its CSP admits the style sheet.
+    expect(await page.locator('main').evaluate((main) => getComputedStyle(main).maxWidth)).toBe('432px');
+    expect(await findViolations({ page })).toEqual([]);
+  }
+
+  describe.each(LANGUAGES)('at a public URL, in $locale', (texts) => {
+    async function openExternal(accounts: string): Promise<Page> {
+      const app = fastify().get('/', await createConnectPage({ accounts, tokensUrl: TOKENS_URL }, pagesFolder));
+      const page = await openPage(PUBLIC_URL, texts.locale, app);
+      await expectUsable(page, texts);
+      expect(await page.locator('#qr-code').getAttribute('src')).toBe(qrCodeOf(TOKENS_URL));
+      expect(await page.locator('#qr-code').evaluate((image: HTMLImageElement) => image.naturalWidth)).not.toBe(0);
+      return page;
+    }
+    const phoneValuesOn = (page: Page) => page.locator('ol:not(:first-of-type) code').allTextContents();
+
+    test('has steps for phones with local accounts, and a QR code that holds only the URL', async () => {
+      const app = fastify();
+      registerPages(app, {
+        pages: await readPages(pagesFolder),
+        publicUrl: PUBLIC_URL,
+        redirectDomain: 'example.test',
+      });
+      const url = `${PUBLIC_URL}/connect_another_device?email=ana%40example.org&uid=1`;
+      const page = await openPage(url, texts.locale, app);
+      await expectUsable(page, texts);
+      expect(await page.locator('ol').count()).toBe(3);
+      expect(await page.locator('#qr-code').getAttribute('src')).toBe(qrCodeOf(PUBLIC_URL));
+    });
+
+    test('names only the token server preference with Mozilla accounts', async () => {
+      const page = await openExternal('mozilla');
+      expect(await preferencesOn(page)).toEqual([`identity.sync.tokenserver.uri = ${TOKENS_URL}`]);
+      expect(await phoneValuesOn(page)).toEqual([PUBLIC_URL, 'https://accounts.firefox.com']);
+    });
+
+    test('names both servers with the accounts of another picl-idp', async () => {
+      const page = await openExternal('https://id.example.test');
+      expect(await preferencesOn(page)).toEqual([
+        'identity.fxaccounts.autoconfig.uri = https://id.example.test',
+        `services.sync.tokenServerURI = ${TOKENS_URL}`,
+      ]);
+      expect(await phoneValuesOn(page)).toEqual(['https://id.example.test', PUBLIC_URL, 'https://id.example.test']);
+    });
+  });
+
+  describe.each(['', '/sync'])('of a box with --accounts and the path prefix "%s"', (prefix) => {
+    let accounts: AccountsStandIn;
+    let box: TestBox;
+    let url: string;
+    beforeAll(async () => {
+      accounts = await startAccountsStandIn();
+      const { port } = await findPorts({ port: 0 });
+      url = `http://127.0.0.1:${port}${prefix}`;
+      const ports = ['--port', String(port), '--token-port', '0', '--storage-port', '0'];
+      box = await startBox({ parameters: ['--accounts', accounts.url, '--url', url, ...ports] });
+    });
+    afterAll(async () => {
+      await box?.stop();
+      await accounts?.stop();
+    });
+
+    test.each(LANGUAGES)('is at the root and at the path that Firefox opens, in $locale', async (texts) => {
+      const page = await openPage(url, texts.locale);
+      await expectUsable(page, texts);
+      for (const path of ['', '/', '/connect_another_device?email=ana%40example.org']) {
+        await page.goto(url + path);
+        expect(await preferencesOn(page)).toEqual([
+          `identity.fxaccounts.autoconfig.uri = ${accounts.url}`,
+          'identity.fxaccounts.allowHttp = true',
+          `services.sync.tokenServerURI = ${url}/1.0/sync/1.5`,
+        ]);
+        expect(await page.locator('#qr-code, ol:not(:first-of-type)').count()).toBe(0);
+      }
+    });
+
+    test.each(['*/*', 'application/json'])('leaves the JSON at the root to clients that accept %s', async (accept) => {
+      const response = await fetch(`${url}/`, { headers: { accept } });
+      expect(await response.json()).toEqual({ accounts: accounts.url, tokensUrl: `${url}/1.0/sync/1.5` });
+      expect(response.headers.get('vary')).toBe('accept, accept-language');
+    });
+  });
+});
