@@ -64,7 +64,8 @@ async function openTab(firefox: TestFirefox, url: string): Promise<Page> {
   };
 
   beforeAll(async () => {
-    box = await startBox({ parameters: readmeArguments('npm start --') });
+    // One test kills the storage service alone.
+    box = await startBox({ parameters: [...readmeArguments('npm start --'), '--separate-processes'] });
     first = await openFirefox();
     onFirst = dataOf(first);
   }, STEP_MS);
