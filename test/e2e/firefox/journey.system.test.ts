@@ -51,7 +51,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
       ...(dataFolder === undefined ? {} : { dataFolder }),
     });
     for (const [forwarder, service] of [
-      [front, 'webhead-primary'],
+      [front, 'webhead'],
       [tokensFront, 'tokenserver'],
     ] as const) {
       const [, port] = new RegExp(`"service":"${service}".*"port":(\\d+)`).exec(box.logs()) ?? [];
