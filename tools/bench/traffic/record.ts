@@ -35,7 +35,7 @@ const box = stopLater(
   }),
 );
 for (const [service, forwarder] of Object.entries({
-  'webhead-primary': accounts,
+  webhead: accounts,
   tokenserver: tokens,
   syncstorage: storage,
 }))
