@@ -31,6 +31,7 @@ import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
 import { createBoxChecker, type MonitoringContext, startMetricsServer } from './monitoring.ts';
 import { migrateToCurrentUrl } from './move.ts';
+import { writeLocalStorage } from './node-secrets/local-storage.ts';
 import { optional } from './optional.ts';
 import { loadBoxConfig } from './options.ts';
 import { openOutput } from './output.ts';
@@ -229,6 +230,7 @@ async function startAll(
   const highestUid = readHighestUid(data.recordsFile);
   const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, highestUid });
   await migrateToCurrentUrl({ data, plan, log: output.log });
+  await writeLocalStorage(config.BOX_DATA_FOLDER, plan.localStorage);
   const failingChecks = createBoxChecker(plan, context);
   const healthUrl = plan.externalAccounts === undefined ? await serveHealth(failingChecks) : undefined;
   const collectMetrics = await startMetricsServer(plan, context);
@@ -248,7 +250,7 @@ async function startAll(
   }
   if (plan.tokensUrl !== undefined) {
     const program = join(release, 'picl-idp.js');
-    children.push(watchRotations({ reference: data.secrets.tokenSigning, log: output.log }));
+    children.push(watchRotations({ reference: data.secrets.tokenSigning, local: plan.localStorage, log: output.log }));
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
   return { plan, usersByNode: mysql?.usersByNode };

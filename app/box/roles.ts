@@ -18,6 +18,7 @@ import { accountsServiceOf, signUpPolicyOf } from './external-accounts.ts';
 import { ACCOUNTS_KEYS_FILE, ALLOWED_USERS_FILE, type ExternalAccounts } from './external-accounts-files.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
+import type { LocalStorage } from './node-secrets/local-storage.ts';
 import { optional } from './optional.ts';
 import type { BoxPorts } from './ports.ts';
 import { hashingThreads, webheadProcesses } from './sizing.ts';
@@ -34,9 +35,9 @@ const MYSQL_CALL_TIMEOUT_MS = 2500;
 const MYSQL_WEBHEAD_CONNECTIONS = 80;
 
 /**
- * Node flags for each role that has a process of its own. Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a
- * third more CPU time, so only low-traffic processes use it. The keysigner needs little memory and uses Node's
- * defaults.
+ * Node flags for each role that has a process of its own. Small heaps trade more frequent GC for lower memory use.
+ * `--optimize-for-size` costs a third more CPU time, so only low-traffic processes use it. The keysigner needs little
+ * memory and uses Node's defaults.
  */
 export const NODE_FLAGS: Readonly<Record<Role['name'], readonly string[]>> = {
   'mail-sink': ['--optimize-for-size', '--max-semi-space-size=1'],
@@ -65,6 +66,8 @@ export interface BoxPlan {
   readonly storageUrl: string | undefined;
   /** The storage node assigned to users, or undefined if the operator manages the nodes. */
   readonly storageNode: string | undefined;
+  /** Where the storage service listens, or undefined if it is disabled. */
+  readonly localStorage: LocalStorage | undefined;
   /** Undefined with local accounts. */
   readonly externalAccounts?: ExternalAccounts | undefined;
   /** In dependency order. The webhead is last, because its port also serves the token server and storage. */
@@ -137,6 +140,7 @@ export function planBox(
     externalAccounts,
     storageUrl: storage?.node,
     storageNode: node,
+    localStorage: storage && { node: storage.node, origin: storage.url, authorityFile: certificate?.authorityFile },
     roles: [
       ...(mailUrl === undefined
         ? []

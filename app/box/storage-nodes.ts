@@ -10,6 +10,7 @@ import type { Child } from '../platform/child.ts';
 import { MINUTE_MS } from '../platform/durations.ts';
 import type { Log } from '../platform/log.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
+import type { LocalStorage } from './node-secrets/local-storage.ts';
 import { startPeriodicJob } from './periodic-job.ts';
 import { forkRole } from './role-process.ts';
 
@@ -55,6 +56,7 @@ export function startPurging({ program, folder, log, firstAfterMs = PURGE_INITIA
 interface WatchOptions {
   /** Reference to the token servers' signing secret. */
   readonly reference: string;
+  readonly local?: LocalStorage | undefined;
   readonly log: Log;
   /** The polling interval. @default five seconds */
   readonly pollIntervalMs?: number;
@@ -84,7 +86,7 @@ export function watchRotations(options: WatchOptions): Child {
   const pollNode = async (node: string, secret: string) => {
     // Imported lazily, because rotations are rare.
     const { activateSecret, tryActivateSecret } = await import('./node-secrets/rotation.ts');
-    const failure = await tryActivateSecret(reference, { node, service: SYNC_SERVICE });
+    const failure = await tryActivateSecret(reference, { node, service: SYNC_SERVICE, local: options.local });
     if (failure === undefined) {
       log.info({ node }, 'a storage node accepted its new secret: tokens are now signed with it');
       return;

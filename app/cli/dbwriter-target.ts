@@ -4,6 +4,7 @@
  */
 
 import { join, resolve } from 'node:path';
+import { type LocalStorage, readLocalStorage } from '../box/node-secrets/local-storage.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../box/operators-file.ts';
 import { explain } from '../platform/explain.ts';
 import { type PairSecrets, readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
@@ -48,6 +49,11 @@ async function findTarget(options: TargetOptions): Promise<Target> {
     );
   });
   return { ...localTarget, ...(signingSecret === undefined ? {} : { signingSecret }) };
+}
+
+/** Returns the built-in storage service of the local box, unless the options select a remote dbwriter. */
+export async function findLocalStorage({ data, dbwriter }: TargetOptions): Promise<LocalStorage | undefined> {
+  return dbwriter === undefined ? readLocalStorage(data) : undefined;
 }
 
 /**

@@ -1,12 +1,14 @@
 /** Sends a Hawk-signed request to a storage node on behalf of a user, with a token issued from the node's secret. */
 
 import { randomBytes } from 'node:crypto';
-import { request } from 'undici';
+import { readFile } from 'node:fs/promises';
+import { Agent, request } from 'undici';
 import { createTokenSigner } from '../../domain/assignments/service-token.ts';
 import { SERVICE_PATTERNS } from '../../domain/assignments/services.ts';
 import { endpointOf, OPERATOR_VALID_AT, type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
 import { writeHawkHeader } from '../../platform/hawk/header.ts';
 import { hawkMac, portOf } from '../../platform/hawk/mac.ts';
+import type { LocalStorage } from './local-storage.ts';
 
 const TOKEN_TTL_SECONDS = 300;
 
@@ -20,6 +22,8 @@ export interface NodeRequest {
   readonly secret: string;
   readonly metricsKey: string;
   readonly timeoutMs: number;
+  /** If this is the user's node, the request bypasses its public URL. */
+  readonly local?: LocalStorage | undefined;
 }
 
 /**
@@ -34,6 +38,7 @@ export async function requestStorageNode({
   secret,
   metricsKey,
   timeoutMs,
+  local,
 }: NodeRequest): Promise<{ readonly status: number; readonly isStorage: boolean }> {
   const ts = Math.floor(Date.now() / 1000);
   const payload = tokenPayload(
@@ -42,7 +47,12 @@ export async function requestStorageNode({
   );
   const token = createTokenSigner(secret)(payload);
   const url = new URL(endpointOf(SERVICE_PATTERNS[service] ?? '', { ...user, service }) + path);
-  const { statusCode, headers, body } = await request(url, {
+  const isLocal = local?.node === user.node;
+  const ca = isLocal && local.authorityFile !== undefined ? await readFile(local.authorityFile) : undefined;
+  // The default dispatcher may use an outbound proxy. This one keeps no connection open.
+  const localOptions = isLocal ? { dispatcher: new Agent({ connect: { ca } }), reset: true } : {};
+  const { statusCode, headers, body } = await request(isLocal ? local.origin + url.pathname + url.search : url, {
+    ...localOptions,
     method,
     headers: { authorization: storageAuthorization(token, method, url) },
     signal: AbortSignal.timeout(timeoutMs),

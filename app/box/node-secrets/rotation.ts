@@ -25,13 +25,13 @@ interface ProbeFailure {
  */
 export async function tryActivateSecret(
   reference: string,
-  { node, service }: { readonly node: string; readonly service: string },
+  { node, service, local }: { readonly node: string } & Pick<NodeRequest, 'service' | 'local'>,
 ): Promise<ProbeFailure | undefined> {
   const signingSecret = await readSigningSecret(reference);
   const secret = pendingSecrets(signingSecret).get(node);
   if (secret === undefined) return undefined;
   const { metricsKey } = signingSecret;
-  const failure = await probeNode(node, { service, secret, metricsKey });
+  const failure = await probeNode(node, { service, secret, metricsKey, local });
   if (failure === undefined) await activateSecret(reference, { node, secret });
   return failure;
 }
@@ -49,7 +49,7 @@ export async function activateSecret(
 /** Reads from the node with a token signed by `secret`. @returns undefined if that works. */
 export async function probeNode(
   node: string,
-  request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey'>,
+  request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey' | 'local'>,
 ): Promise<ProbeFailure | undefined> {
   const inconclusive = (text: string): ProbeFailure => ({ text, isRefusal: false });
   try {

@@ -3,13 +3,14 @@
  * request that a client would send.
  */
 
+import type { LocalStorage } from '../../box/node-secrets/local-storage.ts';
 import { requestStorageNode } from '../../box/node-secrets/node-request.ts';
 import { readSigningSecret } from '../../box/node-secrets/signing-secret-store.ts';
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { DAY_MS } from '../../platform/durations.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
-import { withDbwriters } from '../dbwriter-target.ts';
+import { findLocalStorage, withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import type { ServiceOptions } from './outcomes.ts';
 
@@ -38,12 +39,13 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
   const counts: Record<PurgeOutcome, number> = { deleted: 0, forgotten: 0, left: 0, failed: 0 };
   const failuresByNode = new Map<string, number>();
   const progress = progressLine(options);
+  const local = await findLocalStorage(options);
   await withDbwriters(options, async (writer, signingSecret) => {
     const secret = await readSigningSecret(signingSecret);
     for await (const abandoned of listAbandonedData(writer, { service, leftBefore })) {
       const outcome = dryRun
         ? 'left'
-        : await purgeOne(abandoned, { secret, failures: failuresByNode, options, output });
+        : await purgeOne(abandoned, { secret, local, failures: failuresByNode, options, output });
       counts[outcome] += 1;
       if (outcome === 'deleted' || outcome === 'forgotten') {
         const { uid, cursor } = abandoned;
@@ -82,6 +84,7 @@ async function* listAbandonedData(
 
 interface PurgeContext {
   readonly secret: SigningSecret;
+  readonly local: LocalStorage | undefined;
   /** Consecutive failures per node. */
   readonly failures: Map<string, number>;
   readonly options: PurgeOptions;
@@ -90,7 +93,7 @@ interface PurgeContext {
 
 async function purgeOne(
   abandoned: AbandonedData,
-  { secret, failures: failuresByNode, options, output }: PurgeContext,
+  { secret, local, failures: failuresByNode, options, output }: PurgeContext,
 ): Promise<PurgeOutcome> {
   const { node, isNodeDown } = abandoned;
   if (node === undefined) return 'forgotten';
@@ -98,7 +101,7 @@ async function purgeOne(
   const previousFailures = failuresByNode.get(node) ?? 0;
   if (previousFailures >= FAILURES_MAX) return 'failed';
   try {
-    await deleteData({ ...abandoned, node }, secret, options.service);
+    await deleteData({ ...abandoned, node }, secret, { service: options.service, local });
     failuresByNode.delete(node);
     return 'deleted';
   } catch (error) {
@@ -116,7 +119,7 @@ async function purgeOne(
 async function deleteData(
   abandoned: AbandonedData & { readonly node: string },
   { metricsKey, nodeSecrets }: SigningSecret,
-  service: string,
+  { service, local }: { readonly service: string; readonly local: LocalStorage | undefined },
 ): Promise<void> {
   const secret = signingSecretOf(nodeSecrets, abandoned.node, Date.now() / 1000);
   if (secret === undefined) throw new Error('the node has no secret');
@@ -133,6 +136,7 @@ async function deleteData(
     secret,
     metricsKey,
     timeoutMs: REQUEST_TIMEOUT_MS,
+    local,
   } as const;
   const { status, isStorage } = await requestStorageNode(request);
   if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);

@@ -9,7 +9,7 @@ import { changeNodeSecrets, findNodeCopy, readSigningSecret } from '../../box/no
 import { datedSecrets, formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { pendingSecrets, withNewNodeSecret } from '../../domain/assignments/signing-secret.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
-import { withDbwriters } from '../dbwriter-target.ts';
+import { findLocalStorage, withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
 import { reloadMessage, secretInstructions } from './secret-instructions.ts';
@@ -50,8 +50,9 @@ export function rotateSecret(node: string, options: RotateOptions, output: Outpu
       withNewNodeSecret(current, { node, now, from: activatesAt, others: 'kept' }),
     );
     const isPending = pendingSecrets(updatedSecret).has(node);
+    const local = await findLocalStorage(options);
     // The node may already have the secret from an earlier run of this command.
-    const isAccepted = isPending && (await tryActivateSecret(reference, { node, service })) === undefined;
+    const isAccepted = isPending && (await tryActivateSecret(reference, { node, service, local })) === undefined;
     const reloads = (await findNodeCopy(reference, node)) !== undefined;
     const rotation = { node, reference, reloads, ...(await readRotationState(reference, node)) };
     if (isPending && !isAccepted) return waitForNode(rotation, options, output);
@@ -111,8 +112,9 @@ async function waitForNode(
   );
   const progress = progressLine(options);
   if (!progress.isVisible) return EXIT_OK;
+  const local = await findLocalStorage(options);
   for (const deadline = Date.now() + WAIT_TIMEOUT_MS; Date.now() < deadline; await sleep(POLL_INTERVAL_MS)) {
-    const failure = await tryActivateSecret(reference, { node, service: options.service });
+    const failure = await tryActivateSecret(reference, { node, service: options.service, local });
     progress.print(`waiting for the node: ${failure?.text ?? 'it accepts the new secret'}`);
     if (failure !== undefined) continue;
     progress.end();

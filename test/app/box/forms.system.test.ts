@@ -5,15 +5,18 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 // @ts-expect-error it has no types
 import { client as hawk } from '@hapi/hawk';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { Agent, request } from 'undici';
 import { findPorts } from '../../../app/box/ports.ts';
 import { type AccountsClient, createAccountsClient } from '../../../app/client/client.ts';
+import { pendingSecrets, signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
 import { findAccess } from '../../releases/users.ts';
 import { startAccountsStandIn } from '../../support/accounts-stand-in.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
+import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { keyIdAt } from '../../support/sync-requests.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
@@ -120,6 +123,29 @@ test('a user syncs without a route to the public URL, and the operator switches 
     expect(figures).toMatchObject([{ service: 'tokenserver', figures: { 'token.issued': 1, 'requests.2xx': 1 } }]);
   }
   expect(proxied).toEqual([]);
+});
+
+test.each([
+  ['HTTP', () => ['--url', `https://127.0.0.1:${ports.unused}/sync`]],
+  ['HTTPS', () => ['--https', '--storage-url', `https://127.0.0.1:${ports.unused}`]],
+])('purge and secrets rotate reach the storage service over %s without its public URL', async (_name, options) => {
+  const folder = tempDir();
+  const accounts = await startAccountsStandIn();
+  try {
+    await start(folder, ['--accounts', accounts.url, '--sign-up', 'open', ...options()]);
+    const run = async (...words: string[]) => (await piclIdp([...words, '--data', folder])).stdout;
+    const uid = 'a0'.repeat(16);
+    expect(await (await openStorage(await accounts.sign(uid))).upload('a tab')).toBe(200);
+    await run('users', 'retire', uid);
+    using database = new DatabaseSync(join(folder, 'accounts.sqlite'), { timeout: 5000 });
+    database.exec('UPDATE users SET replaced_at = replaced_at - 8 * 86400000');
+    expect(JSON.parse(await run('purge', '--json'))).toMatchObject({ deleted: 1, failed: 0 });
+    expect(JSON.parse(await run('secrets', 'rotate', box.storageUrl, '--json'))).toHaveProperty('secretsLine');
+    const readSecret = () => JSON.parse(readFileSync(join(folder, 'secrets/token-signing.json'), 'utf8'));
+    await until('the new secret', () => pendingSecrets(signingSecretSchema.parse(readSecret())).size === 0);
+  } finally {
+    accounts.stop();
+  }
 });
 
 describe.each(FORMS)('in %s', (_name, form) => {
