@@ -25,7 +25,8 @@ const PASSWORD = 'a password of the ring';
 
 const startOnCassandra = (dataFolder?: string) =>
   startBox({
-    parameters: ['--store', 'cassandra'],
+    // A test reads the services' settings from their processes, which only the first start has.
+    parameters: ['--store', 'cassandra', ...(dataFolder === undefined ? ['--separate-processes'] : [])],
     readyTimeoutMs: START_TIMEOUT_MS,
     stopTimeoutMs: STOP_TIMEOUT_MS,
     ...(dataFolder === undefined ? {} : { dataFolder }),
