@@ -9,7 +9,7 @@ import * as z from 'zod';
 import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 
-const FILE = 'local-storage.json';
+export const LOCAL_STORAGE_FILE = 'local-storage.json';
 
 const localStorageSchema = z.object({
   /** The public URL, which requests are signed for. */
@@ -23,12 +23,12 @@ export type LocalStorage = z.infer<typeof localStorageSchema>;
 
 /** @param storage undefined if the box does not run the service */
 export async function writeLocalStorage(dataFolder: string, storage: LocalStorage | undefined): Promise<void> {
-  const file = resolve(dataFolder, FILE);
+  const file = resolve(dataFolder, LOCAL_STORAGE_FILE);
   if (storage === undefined) await rm(file, { force: true });
   else await writeSecretFile(file, JSON.stringify(storage), { replace: true });
 }
 
 /** @returns undefined if there is no usable record, in which case requests go to the public URL */
 export function readLocalStorage(dataFolder: string): Promise<LocalStorage | undefined> {
-  return readJsonSecret(`file:${resolve(dataFolder, FILE)}`, localStorageSchema).catch(() => undefined);
+  return readJsonSecret(`file:${resolve(dataFolder, LOCAL_STORAGE_FILE)}`, localStorageSchema).catch(() => undefined);
 }

@@ -7,6 +7,7 @@ import { backup, DatabaseSync } from 'node:sqlite';
 import { SIGN_UP_FILE } from '../../box/access-files.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
 import { isPresent } from '../../box/folder-secrets.ts';
+import { LOCAL_STORAGE_FILE } from '../../box/node-secrets/local-storage.ts';
 import { OPERATORS_FILE } from '../../box/operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import { OLD_NODE_SECRETS } from '../../box/restore/replacing.ts';
@@ -25,6 +26,7 @@ const KNOWN_NAMES = [
   BACKUPS_FILE,
   OPERATORS_FILE,
   ACCOUNTS_KEYS_FILE,
+  LOCAL_STORAGE_FILE,
   SIGN_UP_FILE,
   OLD_NODE_SECRETS,
   'logs',
