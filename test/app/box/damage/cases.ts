@@ -93,7 +93,8 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
   const expectHealthySync = () => eventually(() => expectSync().then(async () => expect(await heartbeat()).toBe(200)));
 
   /** @param subject what a line with the fix must mention */
-  async function expectSyncOrNamedFix(current: Run, subject: string): Promise<void> {
+  async function expectSyncOrNamedFix(started: Run, subject: string): Promise<void> {
+    let current = started;
     const namesFix = () =>
       current
         .output()
@@ -101,6 +102,11 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
         .some((line) => line.includes(subject) && FIX.test(line));
     await eventually(
       async () => {
+        // Truncating a -shm file kills any process that has it mapped. Restart it once, as Docker or systemd would.
+        if (current === started && started.signal() === 'SIGBUS') {
+          current = server.start();
+          run = current;
+        }
         const syncError = await expectSync().catch((error: Error) => error);
         if (syncError === undefined && current.isReady()) return;
         const status = current.exitCode() === undefined ? await heartbeat() : `exit ${current.exitCode()}`;

@@ -29,6 +29,8 @@ export interface Run {
   isReady(): boolean;
   /** Undefined while the box runs. */
   exitCode(): number | null | undefined;
+  /** The signal that has killed the box, if any. */
+  signal(): NodeJS.Signals | null;
   /** SIGKILL goes to all of the box's processes. */
   stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void>;
 }
@@ -103,6 +105,7 @@ function startProcess(parameters: readonly string[], env: NodeJS.ProcessEnv): Ru
     output: () => output,
     isReady: () => /^ready /m.test(output),
     exitCode: () => exitCode,
+    signal: () => child.signalCode,
     stop: async (signal) => {
       const isRunning = child.exitCode === null && child.signalCode === null;
       if (isRunning) process.kill(signal === 'SIGKILL' ? -Number(child.pid) : Number(child.pid), signal);
