@@ -134,9 +134,9 @@ export function connectStretcher({
   return {
     stretch: async (password) => {
       const { authSalt, verifierVersion } = password;
-      const keys =
-        verifierVersion === 0 ? await hashForTests(password) : await requestHash({ ...password, verifierVersion });
-      return { authSalt, verifierVersion, ...keys };
+      // Version 0 is test-only and cheap, so it runs in this process.
+      if (verifierVersion === 0) return hashInProcess(password);
+      return { authSalt, verifierVersion, ...(await requestHash({ ...password, verifierVersion })) };
     },
     isUp: () => acceptsConnections(socketPath),
     close: async () => {
@@ -155,12 +155,18 @@ function acceptsConnections(socketPath: string): Promise<boolean> {
   });
 }
 
-/** Version 0 is test-only and cheap, so it runs in this process. */
-async function hashForTests({ authPW, authSalt }: PasswordToStretch) {
-  const keys = await stretchPassword({
-    authPW: Buffer.from(authPW, 'hex'),
-    authSalt: Buffer.from(authSalt, 'hex'),
-    verifierVersion: 0,
-  });
-  return { verifyHash: keys.verifyHash.toString('hex'), wrapwrapKey: keys.wrapwrapKey.toString('hex') };
+/** Hashes a password on this process's thread pool, without a queue. */
+export async function hashInProcess({
+  authPW,
+  authSalt,
+  verifierVersion,
+}: PasswordToStretch): Promise<StretchedPassword> {
+  const password = { authPW: Buffer.from(authPW, 'hex'), authSalt: Buffer.from(authSalt, 'hex'), verifierVersion };
+  const { verifyHash, wrapwrapKey } = await stretchPassword(password);
+  return {
+    authSalt,
+    verifierVersion,
+    verifyHash: verifyHash.toString('hex'),
+    wrapwrapKey: wrapwrapKey.toString('hex'),
+  };
 }

@@ -1,10 +1,9 @@
 /** Hashes passwords on this process's libuv thread pool, through a queue that is fair to all clients. */
 
-import { stretchPassword } from '../../../domain/accounts/verifier.ts';
 import type { Log } from '../../../platform/log.ts';
 import { metricsOf } from '../../../platform/metrics.ts';
 import { ClientQueueFull, createWorkQueue, QueueFull } from '../../../platform/work-queue.ts';
-import { type Stretcher, StretcherBusy, TooManyHashes } from './client.ts';
+import { hashInProcess, type Stretcher, StretcherBusy, TooManyHashes } from './client.ts';
 
 /** The fraction of the queue that one site (an IPv4 address or IPv6 /48) may fill. */
 const SITE_SHARE = 0.75;
@@ -22,16 +21,8 @@ export function createLocalStretcher({ threads, waitingMax, maxWaitMs, log }: Lo
   const queue = createWorkQueue({ runningMax: threads, waitingMax, waitingPerClientMax, maxWaitMs });
   const removeGauge = metricsOf(log).gauge('stretching.waiting', queue.waiting);
   return {
-    stretch: async ({ authPW, authSalt, verifierVersion, signal, site }) => {
-      const password = { authPW: Buffer.from(authPW, 'hex'), authSalt: Buffer.from(authSalt, 'hex'), verifierVersion };
-      const keys = await queue.run(() => stretchPassword(password), signal, site).catch(throwStretcherError);
-      return {
-        authSalt,
-        verifierVersion,
-        verifyHash: keys.verifyHash.toString('hex'),
-        wrapwrapKey: keys.wrapwrapKey.toString('hex'),
-      };
-    },
+    stretch: (password) =>
+      queue.run(() => hashInProcess(password), password.signal, password.site).catch(throwStretcherError),
     isUp: async () => true,
     close: async () => removeGauge(),
   };
