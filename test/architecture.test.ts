@@ -121,7 +121,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['keysigner', 'dbwriter', 'tokenserver', 'syncstorage', 'webhead'].map((name) => `services/${name}/start.ts`),
     ...['mail/sink/start.ts', 'services/webhead/stretcher/local.ts'],
     // With external accounts, it serves the connect page.
-    ...['connect', 'pages', 'texts'].map((name) => `services/webhead/pages/${name}.ts`),
+    ...['connect', 'html', 'pages', 'texts'].map((name) => `services/webhead/pages/${name}.ts`),
   ],
   loadtest: ['platform', 'domain/browserid', 'client', 'domain/oauth/scopes.ts', 'domain/accounts/verifier.ts'],
   'host/boot': ['platform', 'host/log-agent', 'host/maintenance'],

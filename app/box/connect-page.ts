@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type ConnectTexts, connectInstructions } from '../services/webhead/pages/connect.ts';
+import { documentHtml } from '../services/webhead/pages/html.ts';
 import { readPages } from '../services/webhead/pages/pages.ts';
 import { type PageLanguage, pageLanguage, pageTexts } from '../services/webhead/pages/texts.ts';
 import { accountsServiceOf } from './external-accounts.ts';
@@ -92,24 +93,9 @@ function pageHtml(externalAccounts: ExternalAccounts, language: PageLanguage, st
     tokenServerUrl: code(tokensUrl.replace(/\/1\.0\/sync\/1\.5$/, '')),
     isMozilla,
   });
-  const { connect, server } = pageTexts(language);
-  return `<!doctype html>
-<html lang="${language}">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${connect} · Firefox Sync</title>
-<style>${style}</style>
-</head>
-<body>
-<main>
-<p class="server">${server} <strong translate="no">${new URL(tokensUrl).host}</strong></p>
-<h1>${connect}</h1>
-${connectInstructions(language, tokensUrl, { ...changes, allowHttp: '' })}
-</main>
-</body>
-</html>
-`;
+  const title = pageTexts(language).connect;
+  const main = `<h1>${title}</h1>\n${connectInstructions(language, tokensUrl, { ...changes, allowHttp: '' })}`;
+  return documentHtml({ language, title, publicUrl: tokensUrl, head: `<style>${style}</style>`, main });
 }
 
 function preferenceList(preferences: Preferences): string {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { createHttpServer, tlsFiles } from '../platform/http-server.ts';
 import type { PortSharing } from '../platform/main-port.ts';
+import { rootPaths } from '../platform/path-prefix.ts';
 import { createConnectPage } from './connect-page.ts';
 import type { ExternalAccounts } from './external-accounts-files.ts';
 import { listenHostOf } from './listening.ts';
@@ -35,7 +36,7 @@ export async function startStatusServer(accounts: ExternalAccounts, context: Sta
     return request.headers.accept?.includes('text/html') === true ? sendPage(request, reply) : reply.send(accounts);
   };
   const { pathPrefix } = sharing;
-  for (const path of new Set(['/', `${pathPrefix}/`, pathPrefix || '/'])) app.get(path, sendRoot);
+  for (const path of rootPaths(pathPrefix)) app.get(path, sendRoot);
   for (const root of new Set(['', pathPrefix])) for (const path of CONNECT_PATHS) app.get(root + path, sendPage);
   app.setNotFoundHandler(async ({ url }, reply) => {
     // Monitors may use any path prefix and method.

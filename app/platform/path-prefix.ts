@@ -13,3 +13,8 @@ export function pathPrefixOf(publicUrl: string): string {
 export function rootAndPrefix(publicUrl: string): readonly string[] {
   return [...new Set(['', pathPrefixOf(publicUrl)])];
 }
+
+/** Returns the paths of a service's root page. Firefox requests the public URL as configured, without a trailing slash. */
+export function rootPaths(pathPrefix: string): ReadonlySet<string> {
+  return new Set(['/', `${pathPrefix}/`, pathPrefix || '/']);
+}

@@ -8,7 +8,7 @@ import { createHttpServer, type HttpServerOptions, registerProbes } from '../../
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
 import type { Count } from '../../platform/metrics.ts';
-import { pathPrefixOf, rootAndPrefix } from '../../platform/path-prefix.ts';
+import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../platform/path-prefix.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import type { createAssigner } from './assigning.ts';
 import { type Authenticators, authenticate } from './authentication.ts';
@@ -72,7 +72,7 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
   const replayCheck = createReplayCheck();
   const heartbeat = () => options.heartbeat().then(replayCheck.check);
   registerProbes(app, { version, heartbeat, pathPrefix, hasRoot: true, describe });
-  for (const path of new Set(['/', `${pathPrefix}/`, pathPrefix || '/'])) app.get(path, async () => discovery);
+  for (const path of rootPaths(pathPrefix)) app.get(path, async () => discovery);
   if (development)
     app.get('/__error__', async () => {
       throw new Error('test error triggered by /__error__');

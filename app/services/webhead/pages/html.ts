@@ -30,23 +30,47 @@ export function pageHtml(options: PageOptions): string {
   const { page, language, publicUrl, redirectDomain, base, script, style, passwords } = options;
   const texts = { ...pageTexts(language), ...(options.hasMail ? {} : NO_MAIL_TEXTS[language]) };
   const { title, main } = PAGE_RENDERERS[page](texts, options);
+  return documentHtml({
+    language,
+    title,
+    publicUrl,
+    head: `<link rel="icon" href="${base}/assets/avatar.svg">
+<link rel="stylesheet" href="${base}/assets/${style}">
+<script type="module" src="${base}/assets/${script}"></script>`,
+    bodyAttributes: ` data-page="${page}" data-url="${publicUrl}" data-passwords="${base}/assets/${passwords}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}"`,
+    main: `<noscript><p class="notice">${texts.noScript}</p></noscript>
+${main}
+<p id="status" role="status" aria-live="polite" tabindex="-1"></p>
+<p><a id="onward" rel="noreferrer" hidden></a></p>`,
+  });
+}
+
+interface DocumentParts {
+  readonly language: PageLanguage;
+  readonly title: string;
+  /** Its host is shown at the top. */
+  readonly publicUrl: string;
+  /** The elements for styles and scripts. */
+  readonly head: string;
+  /** Each with a leading space. @default none */
+  readonly bodyAttributes?: string;
+  readonly main: string;
+}
+
+/** The frame that all pages share. */
+export function documentHtml({ language, title, publicUrl, head, bodyAttributes = '', main }: DocumentParts): string {
   return `<!doctype html>
 <html lang="${language}">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title} · Firefox Sync</title>
-<link rel="icon" href="${base}/assets/avatar.svg">
-<link rel="stylesheet" href="${base}/assets/${style}">
-<script type="module" src="${base}/assets/${script}"></script>
+${head}
 </head>
-<body data-page="${page}" data-url="${publicUrl}" data-passwords="${base}/assets/${passwords}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}">
+<body${bodyAttributes}>
 <main>
-<p class="server">${texts.server} <strong translate="no">${new URL(publicUrl).host}</strong></p>
-<noscript><p class="notice">${texts.noScript}</p></noscript>
+<p class="server">${pageTexts(language).server} <strong translate="no">${new URL(publicUrl).host}</strong></p>
 ${main}
-<p id="status" role="status" aria-live="polite" tabindex="-1"></p>
-<p><a id="onward" rel="noreferrer" hidden></a></p>
 </main>
 </body>
 </html>

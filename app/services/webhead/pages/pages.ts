@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
-import { pathPrefixOf, rootAndPrefix } from '../../../platform/path-prefix.ts';
+import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../../platform/path-prefix.ts';
 import { readReleaseVersion, versionText } from '../../../platform/version.ts';
 import { type PageName, pageHtml } from './html.ts';
 import { pageLanguage } from './texts.ts';
@@ -94,8 +94,7 @@ export function registerPages(
       .send(html);
   };
   const accountHandler = pageHandler('account');
-  // Firefox requests the public URL exactly as configured, without a trailing slash.
-  const roots = new Set(['/', `${prefix}/`, prefix || '/']);
+  const roots = rootPaths(prefix);
   for (const root of roots)
     app.get(root, async (request, reply) =>
       request.headers.accept?.includes('text/html') === true
