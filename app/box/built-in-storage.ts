@@ -107,10 +107,14 @@ export function resolveStorageNode(config: BoxConfig, port: number): string | un
   return url ?? (production ? tokenUrl : (config.BOX_URL ?? loopbackUrl(port)));
 }
 
+/** Whether the storage service's URL comes from the operator, instead of being its loopback address. */
+export function hasPublicStorageUrl(config: BoxConfig): boolean {
+  return config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
+}
+
 /** Returns the listen address of the storage service, which must be reachable through its public URL. */
 export function storageListenHost({ BOX_LISTEN_HOST: host = LOOPBACK, ...config }: BoxConfig): string {
-  const hasPublicUrl = config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
-  return hasPublicUrl || localUrlHost(host) === LOOPBACK ? host : LOOPBACK;
+  return hasPublicStorageUrl(config) || localUrlHost(host) === LOOPBACK ? host : LOOPBACK;
 }
 
 /**

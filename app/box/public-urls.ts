@@ -6,6 +6,7 @@
 import type { IncomingMessage } from 'node:http';
 import { HOUR_MS, MINUTE_MS } from '../platform/durations.ts';
 import type { Log } from '../platform/log.ts';
+import { hasPublicStorageUrl } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
 import { httpGet } from './health-checks.ts';
 import type { BoxPlan } from './roles.ts';
@@ -40,7 +41,7 @@ export function publicProbes(
     });
   if (config.BOX_TOKEN_URL !== undefined && tokensUrl !== undefined)
     probes.push({ url: tokensUrl, service: 'token server', isFromService: rejectsWith('x-timestamp') });
-  if (storageUrl !== undefined && (config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined))
+  if (storageUrl !== undefined && hasPublicStorageUrl(config))
     probes.push({
       url: `${storageUrl}/1.5/0/info/collections`,
       service: 'storage service',
