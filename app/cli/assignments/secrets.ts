@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { LocalStorage } from '../../box/node-secrets/local-storage.ts';
 import { tryActivateSecret } from '../../box/node-secrets/rotation.ts';
 import { changeNodeSecrets, findNodeCopy, readSigningSecret } from '../../box/node-secrets/signing-secret-store.ts';
 import { datedSecrets, formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
@@ -54,7 +55,7 @@ export function rotateSecret(node: string, options: RotateOptions, output: Outpu
     // The node may already have the secret from an earlier run of this command.
     const isAccepted = isPending && (await tryActivateSecret(reference, { node, service, local })) === undefined;
     const reloads = (await findNodeCopy(reference, node)) !== undefined;
-    const rotation = { node, reference, reloads, ...(await readRotationState(reference, node)) };
+    const rotation = { node, reference, reloads, local, ...(await readRotationState(reference, node)) };
     if (isPending && !isAccepted) return waitForNode(rotation, options, output);
     const { signsFrom, line } = rotation;
     if (json) output.log(JSON.stringify({ node, signsFrom, secretsLine: line }));
@@ -78,6 +79,7 @@ interface Rotation {
   readonly reference: string;
   /** Whether the node's instances read the new secret from Secrets Manager. */
   readonly reloads: boolean;
+  readonly local: LocalStorage | undefined;
   /** The activation time of the node's newest secret. */
   readonly signsFrom: string;
   /** The line for the node's secrets file. */
@@ -92,7 +94,7 @@ async function readRotationState(reference: string, node: string): Promise<Pick<
 
 /** Prints instructions for configuring the node. On a terminal, also waits until the node accepts the secret. */
 async function waitForNode(
-  { node, reference, reloads, line }: Rotation,
+  { node, reference, reloads, local, line }: Rotation,
   options: RotateOptions,
   output: Output,
 ): Promise<number> {
@@ -112,7 +114,6 @@ async function waitForNode(
   );
   const progress = progressLine(options);
   if (!progress.isVisible) return EXIT_OK;
-  const local = await findLocalStorage(options);
   for (const deadline = Date.now() + WAIT_TIMEOUT_MS; Date.now() < deadline; await sleep(POLL_INTERVAL_MS)) {
     const failure = await tryActivateSecret(reference, { node, service: options.service, local });
     progress.print(`waiting for the node: ${failure?.text ?? 'it accepts the new secret'}`);
