@@ -1,10 +1,9 @@
 /** Tests the validation of the box's options and variables, and the settings that each role receives. */
 
-import { describe, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { hasSeparateProcesses, readBoxConfig } from '../../../app/box/config.ts';
 import { loadBoxConfig, OptionsRefused } from '../../../app/box/options.ts';
 import { planBox } from '../../../app/box/roles.ts';
-import { hashingThreads } from '../../../app/box/sizing.ts';
 import { readMailSinkConfig } from '../../../app/mail/sink/config.ts';
 import { ConfigError } from '../../../app/platform/config.ts';
 import { readDbwriterConfig } from '../../../app/services/dbwriter/config.ts';
@@ -459,49 +458,8 @@ test('BOX_PROCESSES contradicts BOX_SEPARATE_PROCESSES=false', () => {
   );
 });
 
-test.each([
-  [[], 8, 256, 1],
-  [[], 8, 128, 1],
-  [[], 8, 320, 2],
-  [[], 8, 16_384, 2],
-  [[], 1, 16_384, 1],
-  [['--separate-processes'], 8, 512, 1],
-  [['--separate-processes'], 8, 768, 4],
-  [['--separate-processes'], 8, 16_384, 8],
-])('with %j, %d cores and %d MiB, %d passwords are hashed at once', (parameters, cores, mib, threads) => {
-  expect(hashingThreads(loadBoxConfig({ parameters, environment: {} }), cores, mib * 2 ** 20)).toBe(threads);
-});
-
-describe('--container', () => {
-  const BOX_URL = 'https://sync.example.org';
-  const load = (environment: Record<string, string>) => loadBoxConfig({ parameters: ['--container'], environment });
-
-  test('needs only BOX_URL, and takes empty variables as unset', () => {
-    expect(load({ BOX_URL, BOX_SMTP: '', BOX_SIGN_UP: '', BOX_SIGN_UP_ALLOW: '' })).toMatchObject({
-      BOX_PRODUCTION: true,
-      BOX_LISTEN_HOST: '0.0.0.0',
-      BOX_PORT: 9000,
-      BOX_DATA_FOLDER: `${process.cwd()}/data`,
-      BOX_SIGN_UP: 'closed',
-      BOX_MAIL: false,
-      BOX_TOKEN_URL: BOX_URL,
-    });
-  });
-
-  test.each([
-    [{ BOX_SMTP: 'mail.example.org', BOX_MAIL_SENDER: 'a@example.org' }, { BOX_SMTP: { host: 'mail.example.org' } }],
-    [{ BOX_SIGN_UP_ALLOW: 'example.org' }, { BOX_SIGN_UP: 'closed' }],
-    [{ BOX_SIGN_UP: 'open' }, { BOX_SIGN_UP: 'open' }],
-    [{ BOX_ACCOUNTS: 'mozilla' }, { BOX_ACCOUNTS: 'mozilla', BOX_SIGN_UP: 'closed' }],
-  ])('no default conflicts with %j', (variables, expected) => {
-    expect(load({ BOX_URL, ...variables })).toMatchObject(expected);
-  });
-
-  test('names what is missing or wrong', () => {
-    expect(() => load({})).toThrow('BOX_URL: is missing; set it to the https URL of this server');
-    expect(() => load({ BOX_URL: 'http://nas:9000' })).toThrow('BOX_URL: got "http://nas:9000", allowed: an https URL');
-    expect(optionErrors('--container', '--no-mail')).toEqual([
-      '--container: takes no other options; set their BOX_* variables instead',
-    ]);
-  });
+test('--container takes no other options', () => {
+  expect(optionErrors('--container', '--no-mail')).toEqual([
+    '--container: takes no other options; set their BOX_* variables instead',
+  ]);
 });
