@@ -70,13 +70,7 @@ export function createCassandraStore({
     ...createLimitOperations(context),
     ...createMailOperations(context),
     ...createFeedLease(context),
-    accountKeysAfter: async (after, limit) => {
-      const rows =
-        after === undefined
-          ? await context.client.read(STATEMENTS.firstAccounts, { rows_max: limit })
-          : await context.client.read(STATEMENTS.accountsAfter, { normalized_email: after, rows_max: limit });
-      return rows.map((row) => textOf(row, 'normalized_email'));
-    },
+    accountKeysAfter: (after, limit, containing = '') => findAccountKeys(context, { after, limit, containing }),
     eventsAfter: (cursor, limit) => feed.after(cursor, limit),
     skipLostUids: (backupAt) =>
       raiseUidCounters(context, (lastUid) => uidAfterRestore(lastUid, { backupAt, now: context.now() })),
@@ -108,4 +102,23 @@ function createAssignmentOperations(
     ...createMoveOperations(assignmentContext),
     giveBack: slots.close,
   };
+}
+
+/** CQL cannot match part of a key, so this reads pages until it has enough keys or reaches the end. */
+async function findAccountKeys(
+  { client }: StoreContext,
+  { after, limit, containing }: { after: string | undefined; limit: number; containing: string },
+): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (let cursor = after; found.length < limit; ) {
+    const rows =
+      cursor === undefined
+        ? await client.read(STATEMENTS.firstAccounts, { rows_max: limit })
+        : await client.read(STATEMENTS.accountsAfter, { normalized_email: cursor, rows_max: limit });
+    const keys = rows.map((row) => textOf(row, 'normalized_email'));
+    found.push(...keys.filter((key) => key.includes(containing)));
+    if (keys.length < limit) break;
+    cursor = keys.at(-1);
+  }
+  return found.slice(0, limit);
 }

@@ -100,7 +100,13 @@ export const nodeCommands = {
   },
   /** Each page reads all users' names, so this is only for a single host. The page after the last is empty. */
   listUsers: {
-    input: z.strictObject({ service, after: userEmail.optional() }),
+    input: z.strictObject({
+      service,
+      after: userEmail.optional(),
+      limit: z.int().min(1).max(USER_PAGE_SIZE).optional(),
+      /** Part of a user's name. */
+      search: z.string().max(255).optional(),
+    }),
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('listed', {
         users: z.array(

@@ -58,6 +58,8 @@ export const operatorCommands = {
     input: z.strictObject({
       after: z.string().min(1).max(1024).optional(),
       limit: z.int().min(1).max(ACCOUNT_PAGE_SIZE_MAX),
+      /** Part of an address, in any case. */
+      search: z.string().max(255).optional(),
     }),
     outcome: outcomeSchema('listed', { accounts: z.array(accountSummary), next: z.string().nullable() }),
   },

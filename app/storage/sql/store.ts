@@ -35,11 +35,14 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     ...createUserOperations(context),
     ...createNodeOperations(context),
     ...createLeftDataOperations(connection),
-    accountKeysAfter: (after, limit) =>
+    accountKeysAfter: (after, limit, containing = '') =>
       withStoreErrors(async () => {
         const keys = connection.database.selectFrom('accounts').select('normalizedEmail').orderBy('normalizedEmail');
         const rows = await keys
           .where('normalizedEmail', '>', after ?? '')
+          .$if(containing !== '', (query) =>
+            query.where(({ fn, val }) => fn('instr', ['normalizedEmail', val(containing)]), '>', 0),
+          )
           .limit(limit)
           .execute();
         return rows.flatMap(({ normalizedEmail }) => normalizedEmail ?? []);

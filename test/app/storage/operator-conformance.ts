@@ -186,5 +186,25 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       }
       expect(listed.sort().join('')).toBe('abdfé');
     });
+
+    test.each([
+      ['ANA', ['ana@example.org', 'diana@example.net', 'joana@example.org']],
+      ['@Example.NET', ['diana@example.net']],
+      ['JOA\u0303O', ['joão@bücher.example']],
+      ['@BÜCHER.example', ['joão@bücher.example']],
+      ['_', ['b_n@example.org']],
+      ['%', []],
+    ])('a search for %s pages through the addresses that contain it', async (search, expected) => {
+      const others = ['ben@example.org', 'b_n@example.org', 'joão@bücher.example'];
+      for (const address of ['ana@example.org', 'diana@example.net', 'joana@example.org', ...others])
+        await operator.operatorInvite({ email: address });
+      const listed: string[] = [];
+      for (let after: string | null | undefined; after !== null; ) {
+        const { accounts, next } = await operator.operatorList({ after, limit: 1, search });
+        listed.push(...accounts.map((account) => account.email));
+        after = next;
+      }
+      expect(listed.sort()).toEqual(expected);
+    });
   });
 }

@@ -67,10 +67,12 @@ export function createNodeCommands({
         ? { outcome: 'unknown-account' }
         : { outcome: 'found', email: `${account.uid}@${accountsHost}` };
     },
-    listUsers: async ({ service, after = '' }) => {
-      const emails = (await store.usersOf(service)).filter((email) => email > after).toSorted();
+    listUsers: async ({ service, after = '', limit = USER_PAGE_SIZE, search = '' }) => {
+      const emails = (await store.usersOf(service))
+        .filter((email) => email > after && email.includes(search))
+        .toSorted();
       const users = [];
-      for (const email of emails.slice(0, USER_PAGE_SIZE)) {
+      for (const email of emails.slice(0, limit)) {
         const { user } = await store.confirmedUser({ service, email }, REQUESTER);
         const usage = user && storage && (await (await storage()).usage([{ uid: user.uid, node: user.node }]));
         const storageBytes = usage ? Object.values(usage).reduce((sum, bytes) => sum + bytes, 0) : null;
