@@ -118,7 +118,7 @@ export function usersCommand(): Command {
     boxSubcommand(name, description)
       .argument('<uid>', "the account's uid, as the log shows it for a rejected user, or UID@HOST", parseUid)
       .action(async (uid: string, options) =>
-        (await import('./box-users.ts')).setAllowed({ uid, isAllowed: name === 'allow' }, options, console),
+        (await import('./box-users.ts')).changeAccess({ uid, isAllowed: name === 'allow' }, options, console),
       );
   users.addCommand(
     subcommand('show', "Prints a user's details.")

@@ -1,0 +1,60 @@
+/** The operator's actions on a local account, and their results in words. `picl-idp accounts` and the admin page share them. */
+
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import type { OperatorWriter } from '../../storage/commands/table.ts';
+
+/** The dbwriter command of each action on an existing account. */
+const COMMANDS = {
+  verify: 'operatorVerify',
+  'reset-link': 'operatorResetLink',
+  'sign-out': 'operatorSignOut',
+  lock: 'operatorLock',
+  unlock: 'operatorUnlock',
+  'remove-second-factor': 'operatorRemoveSecondFactor',
+  delete: 'operatorDelete',
+} as const;
+
+export type AccountActionName = keyof typeof COMMANDS | 'invite';
+
+const SUCCESSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  verify: { changed: 'verified', unchanged: 'already verified' },
+  'sign-out': { changed: 'signed out everywhere' },
+  lock: { changed: 'locked and signed out everywhere', unchanged: 'already locked' },
+  unlock: {
+    changed: 'unlocked',
+    unchanged: 'was not locked. A client that sent three wrong passwords must still wait 15 minutes',
+  },
+  'remove-second-factor': { changed: 'two-step authentication is off', unchanged: 'has no second factor' },
+  delete: { changed: 'deleted' },
+};
+
+/** @param account an email address, or except for `invite` a uid */
+export function sendAccountAction(writer: OperatorWriter, name: AccountActionName, account: string) {
+  return name === 'invite' ? writer.operatorInvite({ email: account }) : writer[COMMANDS[name]]({ account });
+}
+
+/** Describes the account after an action whose outcome was `changed` or `unchanged`. */
+export function describeSuccess(name: string, outcome: string): string {
+  return SUCCESSES[name]?.[outcome] ?? outcome;
+}
+
+/**
+ * @param refer names another action the way the operator finds it: as a command, or as a button
+ * @returns undefined for a success
+ */
+export function describeFailure(
+  { outcome, regions = [] }: { readonly outcome: string; readonly regions?: readonly string[] },
+  refer: (name: 'list' | 'invite' | 'reset-link' | 'unlock') => string,
+): string | undefined {
+  const regionNames = escapeForTerminal(regions.join(', '));
+  const failures: Readonly<Record<string, string>> = {
+    'unknown-account': `no such account; see ${refer('list')}`,
+    'email-taken': `already has an account; for a new password, use ${refer('reset-link')}`,
+    locked: `the account is locked; use ${refer('unlock')} first`,
+    contested: `signed up more than once, so the password may be an attacker's; use ${refer('invite')} instead`,
+    'not-enabled': 'older releases do not support this; run `picl-idp cluster enable-account-security ENV` first',
+    unconfirmed: `applied, but not confirmed by ${regionNames}, where the account may still be usable; run the command again once replication has recovered`,
+    unreachable: `may not be applied in any region, because there is no response from ${regionNames}; run the command again once the regions are connected`,
+  };
+  return failures[outcome];
+}

@@ -1,0 +1,111 @@
+/** Lists the Sync users of a box (the single-host deployment), and whether each may sync. `picl-idp users` and the admin page share this. */
+
+import { join } from 'node:path';
+import { uidOfUser } from '../../domain/assignments/account-users.ts';
+import { decideAdmission, type SignUpPolicy } from '../../domain/assignments/admission.ts';
+import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
+import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
+import type { NodeWriter } from '../../storage/commands/table.ts';
+import { expectsAllowList, readSignUpPolicy, SIGN_UP_FILE } from '../access-files.ts';
+import { ALLOWED_USERS_FILE, readAccountsHost } from '../external-accounts-files.ts';
+
+export const UNKNOWN_POLICY = `${SIGN_UP_FILE} is missing or damaged, so it is unknown whether the box runs with --sign-up open, which admits everyone. The next start records that.`;
+
+export interface ListedUser {
+  /** `UID@HOST` */
+  readonly user: string;
+  readonly state: 'active' | 'retired' | 'never synced';
+  /** Whether the user is on the list of `users allow`. Null with local accounts. */
+  readonly allowed: boolean | null;
+  /** Whether the user may sync. Null if it is unknown. */
+  readonly admitted: boolean | null;
+  /** Null if it is unknown. */
+  readonly storageBytes: number | null;
+}
+
+/** What is known about an account. Undefined means unknown. */
+export interface KnownAccess {
+  readonly signUp: SignUpPolicy | undefined;
+  readonly isAllowed: boolean;
+  readonly isRetired: boolean | undefined;
+}
+
+/** What the data folder says about who may sync. */
+interface AccessRules {
+  /** Undefined with local accounts. */
+  readonly accountsHost: string | undefined;
+  readonly signUp: SignUpPolicy | undefined;
+  readonly allowedUids: readonly string[];
+}
+
+type StoredUser = Awaited<ReturnType<NodeWriter['listUsers']>>['users'][number];
+
+interface PageRequest {
+  /** The last user of the previous page. */
+  readonly after?: string | undefined;
+  readonly limit: number;
+  /** Part of a user's name. */
+  readonly search: string;
+}
+
+/** @returns null if the result depends on something unknown */
+export function isAdmitted({ signUp, isAllowed, isRetired }: KnownAccess): boolean | null {
+  const atBest = decideAdmission({ signUp: signUp ?? 'open', isAllowed, isRetired: isRetired ?? false });
+  const atWorst = decideAdmission({ signUp: signUp ?? 'closed', isAllowed, isRetired: isRetired ?? true });
+  if (atWorst === 'admitted') return true;
+  return atBest === 'admitted' ? null : false;
+}
+
+export async function readAccessRules(folder: string): Promise<AccessRules> {
+  const accountsHost = await readAccountsHost(folder);
+  // With local accounts, the sign-up policy applies when an account is created, and every account may sync.
+  if (accountsHost === undefined) return { accountsHost, signUp: 'open', allowedUids: [] };
+  const allowedUids = expectsAllowList(folder) ? await readAllowedUids(join(folder, ALLOWED_USERS_FILE)) : [];
+  return { accountsHost, signUp: await readSignUpPolicy(folder), allowedUids };
+}
+
+/** Lists the users who have synced, and then those who are only allowed to. */
+export async function listAllUsers(writer: NodeWriter, rules: AccessRules): Promise<readonly ListedUser[]> {
+  const { users } = await writer.listUsers({ service: SYNC_SERVICE });
+  for (let page = users; page.length > 0; users.push(...page))
+    ({ users: page } = await writer.listUsers({ service: SYNC_SERVICE, after: users.at(-1)?.email }));
+  return describeUsers(users, rules);
+}
+
+/** Lists both kinds of users in the order of their names. `next` is null on the last page. */
+export async function listUserPage(
+  writer: NodeWriter,
+  rules: AccessRules,
+  { after, limit, search }: PageRequest,
+): Promise<{ readonly users: readonly ListedUser[]; readonly next: string | null }> {
+  // The extra user shows whether there is another page.
+  const stored = await writer.listUsers({ service: SYNC_SERVICE, after, limit: limit + 1, search });
+  const previous = after ?? '';
+  // An account's stored users are adjacent, so only the previous page's last account can have one before this page.
+  // Accounts with a stored user beyond this page also seem to have never synced, but they sort last and are cut off.
+  const belongsHere = ({ user, state }: ListedUser) =>
+    state !== 'never synced' || (user > previous && uidOfUser(user) !== uidOfUser(previous) && user.includes(search));
+  const users = describeUsers(stored.users, rules)
+    .filter(belongsHere)
+    .sort((first, second) => (first.user < second.user ? -1 : 1));
+  const page = users.slice(0, limit);
+  return { users: page, next: users.length > limit ? (page.at(-1)?.user ?? null) : null };
+}
+
+function describeUsers(
+  stored: readonly StoredUser[],
+  { accountsHost, signUp, allowedUids }: AccessRules,
+): ListedUser[] {
+  const allowed = new Set(allowedUids);
+  const describe = (user: string, state: ListedUser['state'], storageBytes: number | null): ListedUser => {
+    const isAllowed = allowed.has(uidOfUser(user));
+    const admitted = isAdmitted({ signUp, isAllowed, isRetired: state === 'retired' });
+    return { user, state, allowed: accountsHost === undefined ? null : isAllowed, admitted, storageBytes };
+  };
+  const storedUids = new Set(stored.map(({ email }) => uidOfUser(email)));
+  const neverSyncedUids = allowedUids.filter((uid) => !storedUids.has(uid));
+  return [
+    ...stored.map(({ email, retired, storageBytes }) => describe(email, retired ? 'retired' : 'active', storageBytes)),
+    ...neverSyncedUids.map((uid) => describe(`${uid}@${accountsHost}`, 'never synced', 0)),
+  ];
+}
