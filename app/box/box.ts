@@ -18,6 +18,9 @@ import { proxyVariables } from '../platform/proxy-variables.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { openAccessFiles } from './access-files.ts';
+import { openBackups } from './backups/open.ts';
+import { pendingSqliteMigrations } from './backups/pending-migrations.ts';
+import type { StartingScheduler } from './backups/scheduler.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { futureCertificateWarning, openCertificate } from './certificate.ts';
@@ -141,12 +144,13 @@ export async function runBox({
       ca,
       isStoragePortTaken,
     };
-    const { plan, usersByNode = storageHistory.people } = await startAll(context);
+    const { plan, backups, usersByNode = storageHistory.people } = await startAll(context);
     const storageBefore = { ...storageHistory, people: usersByNode };
     const endpoints = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
     for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
     await awaitRoles(plan, context, chownNewFiles);
     clearTimeout(slowStartTimer);
+    backups?.startSchedule();
     printReady(plan, { config, authorityFile, startedBy, startupMs: Date.now() - startedAt });
     output.endStartup();
   } catch (error) {
@@ -209,21 +213,30 @@ interface StartContext extends MonitoringContext {
   readonly environment: Environment;
 }
 
+interface Started {
+  readonly plan: BoxPlan;
+  readonly backups: StartingScheduler | undefined;
+  readonly usersByNode: StorageHistory['people'] | undefined;
+}
+
 /** Installs the shutdown handlers and starts all services. The database is ready before its clients start. */
-async function startAll(
-  context: StartContext,
-): Promise<{ plan: BoxPlan; usersByNode: StorageHistory['people'] | undefined }> {
+async function startAll(context: StartContext): Promise<Started> {
   const { config, data, ports, output, release, certificate, environment } = context;
   const children: Stoppable[] = [];
   const shutdown = createShutdown(children, output.log, async () => {
     await output.ended();
     data.release();
   });
+  const backups = await openBackups(context);
+  if (backups !== undefined) children.push(backups);
+  const beforeMigrations = async (mysqlSteps: readonly string[] = []) =>
+    backups?.backUpBefore([...mysqlSteps, ...pendingSqliteMigrations(data, config)]);
+  if (storeKindOf(config) === 'sqlite') await beforeMigrations();
   const cassandra =
     config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, shutdown }) : undefined;
   const mysql =
     storeKindOf(config) === 'mysql'
-      ? await (await import('./mysql/start.ts')).startBoxMysql({ ...context, log: output.log })
+      ? await (await import('./mysql/start.ts')).startBoxMysql({ ...context, log: output.log, beforeMigrations })
       : undefined;
   if (mysql !== undefined) children.push(mysql.child);
   if (config.BOX_ACCOUNTS !== undefined) await openAccessFiles(config.BOX_DATA_FOLDER, signUpPolicyOf(config));
@@ -233,7 +246,7 @@ async function startAll(
   await writeLocalStorage(config.BOX_DATA_FOLDER, plan.localStorage);
   const failingChecks = createBoxChecker(plan, context);
   const healthUrl = plan.externalAccounts === undefined ? await serveHealth(failingChecks) : undefined;
-  const collectMetrics = await startMetricsServer(plan, context);
+  const collectMetrics = await startMetricsServer(plan, context, backups);
   const { createRoleRunner } = await loadRoleRunner(config);
   const runner = createRoleRunner({ plan, release, certificate, output, collectMetrics, shutdown });
   const commonSettings = { ...proxyVariables(environment), ...optional('BOX_HEALTH_URL', healthUrl) };
@@ -253,7 +266,7 @@ async function startAll(
     children.push(watchRotations({ reference: data.secrets.tokenSigning, local: plan.localStorage, log: output.log }));
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
-  return { plan, usersByNode: mysql?.usersByNode };
+  return { plan, backups, usersByNode: mysql?.usersByNode };
 }
 
 /** Loads only one of the two modules, so that a supervisor holds none of the services' code. */

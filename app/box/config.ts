@@ -1,5 +1,6 @@
 /** Reads the configuration of the box (the single-host deployment), and rejects combinations that cannot work. */
 
+import { relative } from 'node:path';
 import * as z from 'zod';
 import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
 import { isLoopback } from '../platform/addresses.ts';
@@ -36,6 +37,7 @@ function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: 
 
 function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkMail(value, report);
+  checkBackups(value, report);
   checkStorage(value, report);
   checkStore(value, report);
   checkMysql(value, report);
@@ -84,6 +86,22 @@ function checkMail(value: BoxConfig, report: ReportIssue): void {
     report('BOX_SES_CONFIGURATION_SET', 'only with BOX_SES_REGION');
   if (value.BOX_SMTP_LOGIN_FILE !== undefined && smtp === undefined)
     report('BOX_SMTP_LOGIN_FILE', 'only with BOX_SMTP');
+}
+
+function checkBackups(value: BoxConfig, report: ReportIssue): void {
+  const { BOX_BACKUPS: folder } = value;
+  if (folder === undefined) {
+    for (const name of ['BOX_BACKUP_DAYS', 'BOX_BACKUP_WEEKS'] as const)
+      if (value[name] !== undefined) report(name, 'only with BOX_BACKUPS');
+  } else if (value.BOX_STORE === 'cassandra')
+    report('BOX_BACKUPS', 'unset with the cassandra store, whose accounts cannot be backed up');
+  else if (isWithinFolder(folder, value.BOX_DATA_FOLDER ?? ''))
+    report('BOX_BACKUPS', 'a folder outside BOX_DATA_FOLDER, so that the backups outlive it');
+}
+
+/** Whether the path is the folder or lies below it. Links are not followed. */
+export function isWithinFolder(path: string, folder: string): boolean {
+  return relative(folder, path).split('/')[0] !== '..';
 }
 
 function checkStorage(value: BoxConfig, report: ReportIssue): void {

@@ -7,17 +7,24 @@ import { basename } from 'node:path';
 import { singleFlight } from '../platform/bounded-calls.ts';
 import type { Log } from '../platform/log.ts';
 import { DURATION_METRIC, isMetricsReport, REQUESTS_METRIC } from '../platform/prometheus.ts';
+import type { BackupScheduler } from './backups/scheduler.ts';
 
 /** Shorter than Prometheus's default scrape timeout of 10 s. */
 const SCRAPE_TIMEOUT_MS = 5000;
 const CONNECTIONS_MAX = 16;
 const DATABASE_METRIC = 'picl_idp_database_bytes';
 const DISK_METRIC = 'picl_idp_disk_free_bytes';
+const BACKUP_TIME_METRIC = 'picl_idp_backup_last_success_timestamp_seconds';
+const BACKUP_FAILED_METRIC = 'picl_idp_backup_failed';
+const BACKUP_OVERDUE_METRIC = 'picl_idp_backup_overdue';
 const FAMILIES = [
   [REQUESTS_METRIC, 'counter', 'Responses by route and status code.'],
   [DURATION_METRIC, 'histogram', 'Response time by route.'],
   [DATABASE_METRIC, 'gauge', 'Size of a SQLite database, including its write-ahead log.'],
   [DISK_METRIC, 'gauge', "Free space on the data folder's disk."],
+  [BACKUP_TIME_METRIC, 'gauge', 'Time of the newest verified backup, or 0 if there is none.'],
+  [BACKUP_FAILED_METRIC, 'gauge', '1 if the latest backup failed.'],
+  [BACKUP_OVERDUE_METRIC, 'gauge', '1 if no backup has succeeded for 26 hours.'],
 ] as const;
 
 interface MetricsOptions {
@@ -26,13 +33,17 @@ interface MetricsOptions {
   readonly dataFolder: string;
   /** The SQLite files in use. */
   readonly databases: readonly string[];
+  /** Undefined if backups are off. */
+  readonly backups?: BackupScheduler | undefined;
   readonly log: Log;
 }
 
 /** Serves `/metrics`. @returns the listener for the services' IPC messages */
 export async function serveMetrics(options: MetricsOptions): Promise<(message: unknown) => void> {
   const totals = new Map<string, number>();
-  const scrape = singleFlight(SCRAPE_TIMEOUT_MS, async () => render([...totals, ...(await measureStorage(options))]));
+  const scrape = singleFlight(SCRAPE_TIMEOUT_MS, async () =>
+    render([...totals, ...(await measureStorage(options)), ...measureBackups(options)]),
+  );
   const server = createServer(({ url = '' }, response) => {
     if (url.split('?')[0] !== '/metrics') response.writeHead(404).end('The metrics are at /metrics\n');
     else
@@ -62,6 +73,16 @@ async function measureStorage({ dataFolder, databases }: MetricsOptions): Promis
     samples.set(`${DATABASE_METRIC}{database="${basename(database, '.sqlite')}"}`, (await stat(file)).size + wal.size);
   }
   return samples;
+}
+
+function measureBackups({ backups }: MetricsOptions): ReadonlyMap<string, number> {
+  if (backups === undefined) return new Map();
+  const { last, failure, isOverdue } = backups.status();
+  return new Map([
+    [BACKUP_TIME_METRIC, Math.floor((last?.madeAt ?? 0) / 1000)],
+    [BACKUP_FAILED_METRIC, Number(failure !== undefined)],
+    [BACKUP_OVERDUE_METRIC, Number(isOverdue)],
+  ]);
 }
 
 function render(samples: readonly (readonly [string, number])[]): string {

@@ -1,6 +1,7 @@
 /** Sets up the health checks and the metrics endpoint of a box (the single-host deployment). */
 
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
+import type { BackupScheduler } from './backups/scheduler.ts';
 import type { BoxCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
@@ -42,12 +43,12 @@ export function createBoxChecker(plan: BoxPlan, context: MonitoringContext): () 
 }
 
 /** @returns the listener for the services' reports, or undefined if metrics are off */
-export async function startMetricsServer(plan: BoxPlan, context: MonitoringContext) {
+export async function startMetricsServer(plan: BoxPlan, context: MonitoringContext, backups?: BackupScheduler) {
   const { config, output } = context;
   const { BOX_METRICS_PORT: port, BOX_DATA_FOLDER: dataFolder } = config;
   if (port === undefined) return undefined;
   const databases = sqliteFiles(plan, context);
-  return serveMetrics({ host: listenHostOf(config), port, dataFolder, databases, log: output.log });
+  return serveMetrics({ host: listenHostOf(config), port, dataFolder, databases, backups, log: output.log });
 }
 
 function sqliteFiles(plan: BoxPlan, { config, data }: MonitoringContext): readonly string[] {

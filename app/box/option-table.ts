@@ -90,6 +90,23 @@ export const BOX_OPTIONS = {
     defaultValue: 'data',
     parse: resolve,
   }),
+  BOX_BACKUPS: option(
+    '--backups <folder>',
+    'write a verified backup to this folder every night, and before a schema migration (default: off)',
+    absolutePath.optional(),
+    // An empty argument must fail validation, instead of selecting the working directory.
+    { parse: (folder) => (folder === '' ? ' ' : resolve(folder)) },
+  ),
+  BOX_BACKUP_DAYS: option(
+    '--backup-days <number>',
+    'number of daily backups to keep (default: 7)',
+    integerFrom(1, 365).optional(),
+  ),
+  BOX_BACKUP_WEEKS: option(
+    '--backup-weeks <number>',
+    'number of weekly backups to keep in addition (default: 4)',
+    integerFrom(0, 520).optional(),
+  ),
   BOX_ACCOUNTS: option(
     '--accounts <service>',
     "serve only Sync, for the users of another accounts service: mozilla, or another picl-idp's URL; admit each with `picl-idp users allow`",

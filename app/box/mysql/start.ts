@@ -27,7 +27,7 @@ import { DatabaseUnavailable } from '../database-process.ts';
 import { bindFolderToAccounts, type FolderContents } from '../external-accounts.ts';
 import type { MysqlAccess } from '../roles.ts';
 import { writeRoleLogins } from './logins.ts';
-import { openBoxMysql } from './open.ts';
+import { openBoxMysql, writeStoreFile } from './open.ts';
 import { adoptDatabase, testKeyring } from './ownership.ts';
 
 interface StartOptions {
@@ -35,6 +35,8 @@ interface StartOptions {
   readonly data: DataFolder;
   readonly keyring: SealingKeyring;
   readonly log: Log;
+  /** Called with the pending migrations, which may be none, unless the database is new. */
+  readonly beforeMigrations?: (steps: readonly string[]) => Promise<void>;
 }
 
 interface StartedMysql extends MysqlAccess {
@@ -43,7 +45,8 @@ interface StartedMysql extends MysqlAccess {
 }
 
 /** @throws DataFolderInvalid if the operator must fix something, or DataFolderRefused if a restart may help */
-export async function startBoxMysql({ config, data, keyring, log }: StartOptions): Promise<StartedMysql> {
+export async function startBoxMysql(options: StartOptions): Promise<StartedMysql> {
+  const { config, data, keyring, log, beforeMigrations } = options;
   const { BOX_DATA_FOLDER: dataFolder, BOX_MYSQL_FILE: file, BOX_MYSQLD: mysqld } = config;
   const folder = join(dataFolder, 'mysql');
   if (file === undefined && !existsSync(join(folder, 'data'))) assertUnused(data, `${join(folder, 'data')} is missing`);
@@ -51,11 +54,17 @@ export async function startBoxMysql({ config, data, keyring, log }: StartOptions
   const { url, connection, close } = mysql;
   const { database } = connection;
   try {
-    await migrateMysql(database, { dryRun: true });
+    const pending = await migrateMysql(database, { dryRun: true });
     const { owner, ...counts } = await testKeyring(database, keyring);
     if (owner === 'none') assertUnused(data, `${url} is empty`);
     if (owner === 'other') throw wrongKeyringError(data.secrets.sealingKeyring, url);
     for (const warning of undecryptableWarnings(data.secrets.sealingKeyring, counts)) log.warn(warning);
+    if (owner === 'this' && config.BOX_BACKUPS !== undefined) {
+      // The backup connects as this file says, and the URL or login may have changed since the last start.
+      await makePrivate(folder);
+      await writeStoreFile(dataFolder, mysql);
+      await beforeMigrations?.(pending.map((step) => `MySQL ${step}`));
+    }
     for (const step of await migrateMysql(database)) log.info({ step }, 'migrated the MySQL schema');
     if (hasSyncData(data)) await assertHasSyncUsers(database);
     await bindFolderToAccounts(config, data, () => (owner === 'none' ? 'new' : readContents(database, data)));

@@ -5,6 +5,7 @@ import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
 import { SIGN_UP_FILE } from '../../box/access-files.ts';
+import { BACKUP_HISTORY_FILE } from '../../box/backups/history.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
 import { isPresent } from '../../box/folder-secrets.ts';
 import { LOCAL_STORAGE_FILE } from '../../box/node-secrets/local-storage.ts';
@@ -24,6 +25,7 @@ const PAGES_PER_STEP = 4096;
 const KNOWN_NAMES = [
   ...PLAIN_FOLDERS,
   BACKUPS_FILE,
+  BACKUP_HISTORY_FILE,
   OPERATORS_FILE,
   ACCOUNTS_KEYS_FILE,
   LOCAL_STORAGE_FILE,

@@ -1,0 +1,77 @@
+/** Decides which scheduled backups to keep. Days and weeks are those of the host's time zone. */
+
+import { DAY_MS } from '../../platform/durations.ts';
+
+/** How many backups are kept that were not the first of their day. */
+const EXTRAS_MAX = 3;
+/** How many schema states keep a backup. An upgrade that fails halfway passes through two. */
+const MIGRATIONS_MAX = 3;
+/** Day 0, 1970-01-01, was three days after a Monday. */
+const DAYS_SINCE_MONDAY = 3;
+
+export interface Retention {
+  readonly days: number;
+  readonly weeks: number;
+}
+
+export interface DatedBackup {
+  /** In ms since the epoch, by a clock that may have been wrong. */
+  readonly madeAt: number;
+  /** Set if the backup preceded a migration. Equal values mean that the same migrations were pending. */
+  readonly pendingMigrations?: string | undefined;
+}
+
+/**
+ * Selects the backups to delete. It counts the days and weeks that have a backup instead of measuring ages, so neither
+ * a wrong clock nor a long downtime expires the history.
+ * @param backups in the order in which they were written. The last one is always kept.
+ */
+export function selectExpired<Backup extends DatedBackup>(
+  backups: readonly Backup[],
+  retention: Retention,
+): readonly Backup[] {
+  const newest = backups.at(-1);
+  if (newest === undefined) return [];
+  const regular = backups.filter(({ pendingMigrations }) => pendingMigrations === undefined);
+  // Either these dates are wrong or today's is. So they are kept, and displace nothing.
+  const future = regular.filter((backup) => dayOf(backup) > dayOf(newest));
+  const past = regular.filter((backup) => dayOf(backup) <= dayOf(newest));
+  const kept = new Set([newest, ...future, ...selectHistory(past, retention), ...selectBeforeMigrations(backups)]);
+  return backups.filter((backup) => !kept.has(backup));
+}
+
+/** Selects the first backup of each recent day, the first of each week before those, and the newest extra ones. */
+function selectHistory<Backup extends DatedBackup>(backups: readonly Backup[], retention: Retention): Backup[] {
+  const firstOfDays = firstOfEach(backups, dayOf).sort((left, right) => dayOf(left) - dayOf(right));
+  const [previousDay = 0, latestDay = 0] = firstOfDays.slice(-2).map(dayOf);
+  // A gap may be a jump of the clock, so the day after it displaces nothing until another day follows.
+  const isAfterGap = latestDay - previousDay > 1;
+  const daily = lastOf(firstOfDays, retention.days + (isAfterGap ? 1 : 0));
+  const olderWeeks = firstOfEach(firstOfDays, weekOf).filter((backup) => !daily.includes(backup));
+  const keptDays = new Set(daily.map(dayOf));
+  const extras = backups.filter((backup) => keptDays.has(dayOf(backup)) && !daily.includes(backup));
+  return [...daily, ...lastOf(olderWeeks, retention.weeks), ...lastOf(extras, EXTRAS_MAX)];
+}
+
+/** Selects the newest backup of each recent schema state, so that a restart loop replaces only its own backups. */
+function selectBeforeMigrations<Backup extends DatedBackup>(backups: readonly Backup[]): Backup[] {
+  const newestFirst = backups.filter(({ pendingMigrations }) => pendingMigrations !== undefined).reverse();
+  return firstOfEach(newestFirst, ({ pendingMigrations }) => pendingMigrations).slice(0, MIGRATIONS_MAX);
+}
+
+function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {
+  return [...Map.groupBy(items, keyOf).values()].flatMap((group) => group.slice(0, 1));
+}
+
+function lastOf<Item>(items: readonly Item[], count: number): Item[] {
+  return items.slice(Math.max(0, items.length - count));
+}
+
+function dayOf({ madeAt }: DatedBackup): number {
+  const date = new Date(madeAt);
+  return Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()) / DAY_MS;
+}
+
+function weekOf(backup: DatedBackup): number {
+  return Math.floor((dayOf(backup) + DAYS_SINCE_MONDAY) / 7);
+}

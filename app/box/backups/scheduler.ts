@@ -1,0 +1,163 @@
+/** Runs the backups of a box (the single-host deployment): every night, on request, and before a migration. */
+
+import { HOUR_MS } from '../../platform/durations.ts';
+import { explain } from '../../platform/explain.ts';
+import { describeFileError, isFileError } from '../../platform/file-errors.ts';
+import type { Log } from '../../platform/log.ts';
+import { DataFolderRefused } from '../data-folder.ts';
+import type { Stoppable } from '../shutdown.ts';
+import type { BackupFolder } from './backup-folder.ts';
+
+/** The hour of the nightly backup, in the host's time zone. */
+const NIGHTLY_HOUR = 3;
+/** The schedule polls the clock, because one long timer would miss a suspended host or a corrected clock. */
+const POLL_INTERVAL_MS = 10_000;
+const RETRY_AFTER_MS = HOUR_MS;
+/** A day, plus time for a change of daylight saving time and for the backup itself. */
+const OVERDUE_AFTER_MS = 26 * HOUR_MS;
+const TIMEOUT_MS = 6 * HOUR_MS;
+
+export interface BackupStatus {
+  readonly folder: string;
+  readonly isRunning: boolean;
+  /** The newest verified backup. */
+  readonly last: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
+  /** Set if the latest attempt failed. */
+  readonly failure: { readonly at: number; readonly reason: string } | undefined;
+  readonly isOverdue: boolean;
+  readonly nextAt: number;
+  /** The number of backups that are kept now. */
+  readonly count: number;
+  /** What the backups lack, such as accounts in MySQL. */
+  readonly warnings: readonly string[];
+}
+
+export interface BackupScheduler extends Stoppable {
+  status(): BackupStatus;
+  /** Starts a backup, unless one is running, and returns at once; `status().isRunning` is then true. */
+  backUpNow(): void;
+}
+
+/** The steps that only the box's start calls. */
+export interface StartingScheduler extends BackupScheduler {
+  /**
+   * Makes a backup, unless the list is empty. The promise never resolves if the box is shutting down.
+   * @throws DataFolderRefused if the backup fails
+   */
+  backUpBefore(migrations: readonly string[]): Promise<void>;
+  /** Call this once the databases exist. */
+  startSchedule(): void;
+}
+
+interface SchedulerOptions {
+  readonly folder: BackupFolder;
+  readonly warnings: readonly string[];
+  readonly log: Log;
+  readonly now: () => number;
+  /** @default ten seconds */
+  readonly pollIntervalMs?: number;
+}
+
+export function createScheduler(options: SchedulerOptions): StartingScheduler {
+  const { folder, warnings, log, now, pollIntervalMs = POLL_INTERVAL_MS } = options;
+  const startedAt = now();
+  const stopping = new AbortController();
+  let running: Promise<void> | undefined;
+  let failure: BackupStatus['failure'];
+  let timer: NodeJS.Timeout | undefined;
+  let wasOverdue = false;
+
+  const attempt = async (pendingMigrations?: string) => {
+    const timeout = new AbortController();
+    const timeoutTimer = setTimeout(() => timeout.abort(new Error('it did not finish in six hours')), TIMEOUT_MS);
+    try {
+      const signal = AbortSignal.any([stopping.signal, timeout.signal]);
+      const { name, bytes } = await folder.add({ madeAt: now(), pendingMigrations }, signal);
+      failure = undefined;
+      log.info(`wrote and verified the backup ${name} (${bytes} bytes)`);
+      for (const warning of warnings) log.warn(warning);
+    } catch (error) {
+      if (stopping.signal.aborted) return;
+      failure = { at: now(), reason: describeFailure(error) };
+      log.error({ reason: failure.reason }, 'a backup failed');
+    } finally {
+      clearTimeout(timeoutTimer);
+    }
+  };
+
+  const run = (pendingMigrations?: string) => {
+    if (stopping.signal.aborted) return undefined;
+    running ??= attempt(pendingMigrations).finally(() => {
+      running = undefined;
+    });
+    return running;
+  };
+
+  const status = (): BackupStatus => {
+    const time = now();
+    const backups = folder.list();
+    const last = backups.at(-1);
+    return {
+      folder: folder.path,
+      isRunning: running !== undefined,
+      last: last && { name: last.name, madeAt: last.madeAt, bytes: last.bytes },
+      failure,
+      isOverdue: Math.abs(time - (last?.madeAt ?? startedAt)) > OVERDUE_AFTER_MS,
+      nextAt: nextAttemptAt(time, { madeAt: last?.madeAt, failedAt: failure?.at }),
+      count: backups.length,
+      warnings,
+    };
+  };
+
+  const poll = () => {
+    const { isOverdue, nextAt } = status();
+    if (isOverdue && !wasOverdue) log.warn('a backup is overdue');
+    wasOverdue = isOverdue;
+    if (nextAt <= now()) void run();
+  };
+
+  const expectExit = () => {
+    clearInterval(timer);
+    stopping.abort();
+  };
+
+  return {
+    status,
+    backUpNow: () => void run(),
+    backUpBefore: async (migrations) => {
+      if (migrations.length === 0) return;
+      const pendingMigrations = migrations.join(', ');
+      log.info(`backing up before these migrations: ${pendingMigrations}`);
+      await run(pendingMigrations);
+      if (stopping.signal.aborted) return new Promise(() => undefined);
+      if (failure !== undefined)
+        throw new DataFolderRefused(
+          `the schema was not migrated, because the backup before it failed: ${failure.reason}. To migrate without a backup, start once without --backups`,
+        );
+    },
+    startSchedule: () => {
+      if (!stopping.signal.aborted) timer = setInterval(poll, pollIntervalMs);
+    },
+    expectExit,
+    stop: async () => {
+      expectExit();
+      await running;
+    },
+  };
+}
+
+/** A time in the future means that the clock was set back, which must not postpone the next backup. */
+function nextAttemptAt(time: number, { madeAt, failedAt }: Record<'madeAt' | 'failedAt', number | undefined>): number {
+  if (failedAt !== undefined) return failedAt > time ? time : Math.max(time, failedAt + RETRY_AFTER_MS);
+  return madeAt === undefined || madeAt > time ? time : Math.max(time, nightAfter(madeAt));
+}
+
+function nightAfter(time: number): number {
+  const date = new Date(time);
+  const day = date.getDate() + (date.getHours() < NIGHTLY_HOUR ? 0 : 1);
+  return new Date(date.getFullYear(), date.getMonth(), day, NIGHTLY_HOUR).getTime();
+}
+
+function describeFailure(error: unknown): string {
+  return isFileError(error) ? `${error.path} cannot be used: ${describeFileError(error, error.path)}` : explain(error);
+}
