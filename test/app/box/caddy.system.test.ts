@@ -38,7 +38,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** The client address that the service derives when it is configured for one proxy. */
 const clientOf = ({ headers }: UpstreamRequest) =>
-  requestContext({ headers, ip: '127.0.0.1' } as unknown as FastifyRequest, 1).clientAddress;
+  requestContext({ headers, socket: { remoteAddress: '127.0.0.1' } } as unknown as FastifyRequest, 1).clientAddress;
 
 test('Caddy obtains a certificate through ACME and serves with it', () => {
   expect(seen.served).toMatchObject({ status: 200, body: 'of the service', headers: { 'x-of': 'the service' } });

@@ -8,7 +8,10 @@ import { clientAddress } from '../../../../app/services/webhead/request-context.
 
 const addressOf = (forwardedFor: string | undefined, proxies: number) =>
   clientAddress(
-    { headers: { 'x-forwarded-for': forwardedFor }, ip: '127.0.0.1' } as unknown as FastifyRequest,
+    {
+      headers: { 'x-forwarded-for': forwardedFor },
+      socket: { remoteAddress: '127.0.0.1' },
+    } as unknown as FastifyRequest,
     proxies,
   );
 
