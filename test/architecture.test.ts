@@ -122,6 +122,13 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['mail/sink/start.ts', 'services/webhead/stretcher/local.ts'],
     // With external accounts, it serves the connect page.
     ...['connect', 'html', 'pages', 'texts'].map((name) => `services/webhead/pages/${name}.ts`),
+    // The admin page validates the address of an invitation.
+    'domain/accounts/email-address.ts',
+  ],
+  'box/admin/browser': [
+    'box/admin/api.ts',
+    'services/webhead/pages/browser/form.ts',
+    'domain/assignments/account-users.ts',
   ],
   loadtest: ['platform', 'domain/browserid', 'client', 'domain/oauth/scopes.ts', 'domain/accounts/verifier.ts'],
   'host/boot': ['platform', 'host/log-agent', 'host/maintenance'],
@@ -232,7 +239,9 @@ describe('the modules of app/', () => {
   });
 
   test('browser code imports no Node module', () => {
-    const roots = appFiles.filter(({ path }) => /^app\/(client|services\/webhead\/pages\/browser)\//.test(path));
+    const roots = appFiles.filter(({ path }) =>
+      /^app\/(client|services\/webhead\/pages\/browser|box\/admin\/browser)\//.test(path),
+    );
     expect(roots.length).toBeGreaterThan(0);
     const reached = new Set(roots.map(({ path }) => path));
     for (const path of reached) for (const imported of sourceAt(path)?.imports ?? []) reached.add(imported);

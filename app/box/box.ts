@@ -18,6 +18,7 @@ import { proxyVariables } from '../platform/proxy-variables.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { openAccessFiles } from './access-files.ts';
+import type { Admin } from './admin/start.ts';
 import { openBackups } from './backups/open.ts';
 import { pendingSqliteMigrations } from './backups/pending-migrations.ts';
 import type { StartingScheduler } from './backups/scheduler.ts';
@@ -144,14 +145,14 @@ export async function runBox({
       ca,
       isStoragePortTaken,
     };
-    const { plan, backups, usersByNode = storageHistory.people } = await startAll(context);
+    const { plan, backups, admin, usersByNode = storageHistory.people } = await startAll(context);
     const storageBefore = { ...storageHistory, people: usersByNode };
     const endpoints = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
     for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
     await awaitRoles(plan, context, chownNewFiles);
     clearTimeout(slowStartTimer);
     backups?.startSchedule();
-    printReady(plan, { config, authorityFile, startedBy, startupMs: Date.now() - startedAt });
+    printReady(plan, { config, authorityFile, admin, startedBy, startupMs: Date.now() - startedAt });
     output.endStartup();
   } catch (error) {
     const failure = toStartFailure(error);
@@ -216,6 +217,7 @@ interface StartContext extends MonitoringContext {
 interface Started {
   readonly plan: BoxPlan;
   readonly backups: StartingScheduler | undefined;
+  readonly admin: Admin | undefined;
   readonly usersByNode: StorageHistory['people'] | undefined;
 }
 
@@ -244,11 +246,16 @@ async function startAll(context: StartContext): Promise<Started> {
   const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, highestUid });
   await migrateToCurrentUrl({ data, plan, log: output.log });
   await writeLocalStorage(config.BOX_DATA_FOLDER, plan.localStorage);
-  const failingChecks = createBoxChecker(plan, context);
-  const healthUrl = plan.externalAccounts === undefined ? await serveHealth(failingChecks) : undefined;
+  const checkHealth = createBoxChecker(plan, context);
+  const healthUrl = plan.externalAccounts === undefined ? await serveHealth(checkHealth) : undefined;
   const collectMetrics = await startMetricsServer(plan, context, backups);
+  const admin =
+    config.BOX_ADMIN === true
+      ? await (await import('./admin/start.ts')).startAdmin(plan, { ...context, checkHealth, backups })
+      : undefined;
+  if (admin !== undefined) children.push(admin);
   const { createRoleRunner } = await loadRoleRunner(config);
-  const runner = createRoleRunner({ plan, release, certificate, output, collectMetrics, shutdown });
+  const runner = createRoleRunner({ plan, release, certificate, output, collectMetrics, shutdown, admin });
   const commonSettings = { ...proxyVariables(environment), ...optional('BOX_HEALTH_URL', healthUrl) };
   for (const role of plan.roles) {
     // If a shutdown signal has arrived, start nothing more and wait for the process to exit.
@@ -258,7 +265,7 @@ async function startAll(context: StartContext): Promise<Started> {
   if (plan.externalAccounts !== undefined) {
     const { startStatusServer } = await import('./status-server.ts');
     children.push(
-      await startStatusServer(plan.externalAccounts, { ...context, failingChecks, sharing: runner.sharing() }),
+      await startStatusServer(plan.externalAccounts, { ...context, checkHealth, sharing: runner.sharing() }),
     );
   }
   if (plan.tokensUrl !== undefined) {
@@ -266,7 +273,7 @@ async function startAll(context: StartContext): Promise<Started> {
     children.push(watchRotations({ reference: data.secrets.tokenSigning, local: plan.localStorage, log: output.log }));
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
-  return { plan, backups, usersByNode: mysql?.usersByNode };
+  return { plan, backups, admin, usersByNode: mysql?.usersByNode };
 }
 
 /** Loads only one of the two modules, so that a supervisor holds none of the services' code. */

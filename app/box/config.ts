@@ -3,7 +3,7 @@
 import { relative } from 'node:path';
 import * as z from 'zod';
 import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
-import { isLoopback } from '../platform/addresses.ts';
+import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/addresses.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../platform/config.ts';
 import { BOX_OPTIONS } from './option-table.ts';
 
@@ -42,6 +42,7 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkStore(value, report);
   checkMysql(value, report);
   checkHttps(value, report);
+  checkAdmin(value, report);
   if (value.BOX_PROCESSES !== undefined && value.BOX_SEPARATE_PROCESSES === false)
     report('BOX_SEPARATE_PROCESSES', 'true when BOX_PROCESSES is set');
   if (value.BOX_ACCOUNTS !== undefined) checkExternalAccounts(value, report);
@@ -136,6 +137,20 @@ function checkHttps(value: BoxConfig, report: ReportIssue): void {
   if (value.BOX_HTTPS !== true) return;
   for (const name of ['BOX_PUBLIC_URL', 'BOX_TOKEN_URL'] as const)
     if (value[name] !== undefined) report(name, 'unset when BOX_HTTPS is set');
+}
+
+function checkAdmin(value: BoxConfig, report: ReportIssue): void {
+  if (value.BOX_ADMIN !== true) return;
+  if (hasSeparateProcesses(value))
+    report('BOX_ADMIN', 'only in one process, without BOX_SEPARATE_PROCESSES and BOX_PROCESSES');
+  if (value.BOX_HTTPS !== true && isPlainHttpOnNetwork(value))
+    report('BOX_ADMIN', 'only with an https or loopback URL, which protects the admin token; set BOX_URL or BOX_HTTPS');
+}
+
+/** These checks also run on invalid settings, which have their own errors. */
+function isPlainHttpOnNetwork({ BOX_PUBLIC_URL: url, BOX_LISTEN_HOST: host = '127.0.0.1' }: BoxConfig): boolean {
+  if (url !== undefined) return URL.parse(url)?.protocol === 'http:' && !isLoopbackUrl(url);
+  return BOX_OPTIONS.BOX_LISTEN_HOST.setting.safeParse(host).success && !isLoopbackUrl(`http://${localUrlHost(host)}`);
 }
 
 /** Characters that Java treats as list separators or as file URL syntax. */

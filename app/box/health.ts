@@ -19,24 +19,35 @@ const LOG_EVERY_MS = 60_000;
 
 /**
  * The checks, by name. A check fails by throwing. Its name is shown publicly, but its error message goes only to the
- * log.
+ * log and the admin page.
  */
 export type HealthChecks = ReadonlyMap<string, () => Promise<void>>;
 
-/** @returns a function that resolves to the names of the failing checks */
+export interface CheckResult {
+  readonly name: string;
+  /** Why the check fails. Undefined if it passes. */
+  readonly reason: string | undefined;
+}
+
+export type CheckHealth = () => Promise<readonly CheckResult[]>;
+
+export function failingNames(results: readonly CheckResult[]): readonly string[] {
+  return results.filter(({ reason }) => reason !== undefined).map(({ name }) => name);
+}
+
 export function createHealthChecker(
   checks: HealthChecks,
   { log, now }: { readonly log: Log; readonly now: () => number },
-): () => Promise<readonly string[]> {
+): CheckHealth {
   const loggedFailures = new Map<string, { readonly reason: string; readonly at: number }>();
   const checkRunners = [...checks].map(([name, check]) => {
     // A check that hangs, for example on a dead disk, is not started a second time.
     const run = singleFlight(CHECK_TIMEOUT_MS, check);
-    return async (): Promise<readonly string[]> => {
+    return async (): Promise<CheckResult> => {
       try {
         await run();
         if (loggedFailures.delete(name)) log.info(`the health check ${name} passes again`);
-        return [];
+        return { name, reason: undefined };
       } catch (error) {
         const { message: reason } = error as Error;
         const lastLogged = loggedFailures.get(name);
@@ -44,19 +55,19 @@ export function createHealthChecker(
           loggedFailures.set(name, { reason, at: now() });
           log.error({ unwell: name, reason }, 'a health check fails');
         }
-        return [name];
+        return { name, reason };
       }
     };
   });
-  const runAll = async () => (await Promise.all(checkRunners.map((run) => run()))).flat();
+  const runAll = () => Promise.all(checkRunners.map((run) => run()));
   return cachedCall({ everyMs: CACHE_MS, timeoutMs: 2 * CHECK_TIMEOUT_MS, now }, runAll);
 }
 
 /** Serves the names of the failing checks as a JSON array, on loopback. @returns the URL */
-export async function serveHealth(failingChecks: () => Promise<readonly string[]>): Promise<string> {
+export async function serveHealth(checkHealth: CheckHealth): Promise<string> {
   const server = createServer((_request, response) => {
-    failingChecks().then(
-      (failing) => response.end(JSON.stringify(failing)),
+    checkHealth().then(
+      (results) => response.end(JSON.stringify(failingNames(results))),
       () => response.destroy(),
     );
   });

@@ -5,7 +5,7 @@ import type { BackupScheduler } from './backups/scheduler.ts';
 import type { BoxCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
-import { createHealthChecker } from './health.ts';
+import { type CheckHealth, createHealthChecker } from './health.ts';
 import { createHealthChecks } from './health-checks.ts';
 import { listenHostOf } from './listening.ts';
 import { serveMetrics } from './metrics.ts';
@@ -26,19 +26,18 @@ export interface MonitoringContext {
   readonly isStoragePortTaken: boolean;
 }
 
-/** @returns a function that resolves to the names of the failing health checks */
-export function createBoxChecker(plan: BoxPlan, context: MonitoringContext): () => Promise<readonly string[]> {
+export function createBoxChecker(plan: BoxPlan, context: MonitoringContext): CheckHealth {
   const { config, data, keyring, ca, output, isStoragePortTaken } = context;
   const databases = sqliteFiles(plan, context);
   // If another program uses the storage port, a development box treats that program as its storage node. A production
   // box does not, so its users have no storage.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
-  const failingChecks = createHealthChecker(checks, { log: output.log, now: () => performance.now() });
+  const checkHealth = createHealthChecker(checks, { log: output.log, now: () => performance.now() });
   const checkPublicUrls = watchPublicUrls(publicProbes(config, plan), { ca, log: output.log });
   return () => {
     void checkPublicUrls();
-    return failingChecks();
+    return checkHealth();
   };
 }
 

@@ -16,12 +16,13 @@ import { enableRequestReports } from '../platform/prometheus.ts';
 import type { RoleRunner, RunnerContext } from './role-runner.ts';
 import type { Role } from './roles.ts';
 
-export function createRoleRunner({ plan, output, collectMetrics }: RunnerContext): RoleRunner {
+export function createRoleRunner({ plan, output, collectMetrics, admin }: RunnerContext): RoleRunner {
   let tokenserver: HttpService | undefined;
   let syncstorage: HttpService | undefined;
   const sharingOf = (log: Log): PortSharing => ({
     tokenserver: tokenserver?.app.routing,
     syncstorage: syncstorage?.app.routing,
+    admin: admin?.listener,
     pathPrefix: pathPrefixOf(plan.publicUrl),
     log,
   });
@@ -37,7 +38,7 @@ export function createRoleRunner({ plan, output, collectMetrics }: RunnerContext
     },
     tokenserver: async (context) => {
       const { startTokenserver } = await import('../services/tokenserver/start.ts');
-      tokenserver = await startTokenserver(context);
+      tokenserver = await startTokenserver(context, admin?.onNotAllowed);
       return tokenserver;
     },
     webhead: (context) => startWebheadWithStretcher(context, sharingOf(context.log)),

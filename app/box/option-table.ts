@@ -107,6 +107,12 @@ export const BOX_OPTIONS = {
     'number of weekly backups to keep in addition (default: 4)',
     integerFrom(0, 520).optional(),
   ),
+  BOX_ADMIN: option(
+    '--admin',
+    'serve the admin page at /admin; requires one process, and an https or loopback URL',
+    flag.optional(),
+    { defaultValue: false },
+  ),
   BOX_ACCOUNTS: option(
     '--accounts <service>',
     "serve only Sync, for the users of another accounts service: mozilla, or another picl-idp's URL; admit each with `picl-idp users allow`",

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { isLoopbackUrl } from '../platform/addresses.ts';
 import { logsFolder } from '../platform/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
+import type { Admin } from './admin/start.ts';
 import type { BoxConfig } from './config.ts';
 import { signUpPolicyOf } from './external-accounts.ts';
 import { accountPreferences, tokenServerPreference } from './firefox-preferences.ts';
@@ -16,6 +17,8 @@ interface StartResult {
   readonly config: BoxConfig;
   /** The CA certificate that browsers must trust. Set only with `--https`. */
   readonly authorityFile: string | undefined;
+  /** Undefined without `--admin`. */
+  readonly admin?: Pick<Admin, 'url' | 'setupLink'> | undefined;
   /** The command that started the box, such as `npm start --`. */
   readonly startedBy: string;
   readonly startupMs: number;
@@ -27,7 +30,7 @@ export function printReady(plan: BoxPlan, result: StartResult): void {
 }
 
 /** The last line signals that all services are ready. */
-function linesToParse(plan: BoxPlan, { authorityFile, startupMs }: StartResult): readonly string[] {
+function linesToParse(plan: BoxPlan, { authorityFile, admin, startupMs }: StartResult): readonly string[] {
   const { publicUrl, mailUrl, tokensUrl, storageUrl, externalAccounts } = plan;
   const lines: string[] = [];
   // Without a token server, Firefox has nothing to sync with.
@@ -39,22 +42,29 @@ function linesToParse(plan: BoxPlan, { authorityFile, startupMs }: StartResult):
   }
   if (storageUrl !== undefined) lines.push(`storage ${storageUrl}`);
   if (authorityFile !== undefined) lines.push(`trust ${authorityFile} ${IMPORT_HINT}`);
+  if (admin !== undefined) lines.push(`admin ${describeAdmin(admin)}`);
   const urls = mailUrl === undefined ? publicUrl : `${publicUrl} ${mailUrl}`;
   return [...lines, `ready ${urls} in ${startupMs} ms`];
 }
 
 function summary(plan: BoxPlan, result: StartResult): readonly string[] {
-  const { config, authorityFile } = result;
+  const { config, authorityFile, admin } = result;
   const rows = {
     Data: config.BOX_DATA_FOLDER,
     Logs: logsFolder() ?? join(config.BOX_DATA_FOLDER, BOX_LOGS_FOLDER),
     Email: plan.mailUrl,
     Trust: authorityFile && `${authorityFile} ${IMPORT_HINT}`,
     Devices: `${plan.publicUrl}/connect_another_device`,
-    Next: nextCommand(plan, result),
+    Admin: admin && describeAdmin(admin),
+    // The admin page replaces these commands.
+    Next: admin === undefined ? nextCommand(plan, result) : undefined,
   };
   const table = Object.entries(rows).flatMap(([name, value]) => (value ? [`  ${name.padEnd(9)}${value}`] : []));
   return ['', `picl-idp is ready at ${plan.publicUrl}`, '', ...table, '', 'Press Ctrl-C to stop it.'];
+}
+
+function describeAdmin({ url, setupLink }: NonNullable<StartResult['admin']>): string {
+  return setupLink === undefined ? url : `${setupLink.url} (shows the admin token once, within an hour)`;
 }
 
 /** @returns undefined if users need only the page for their devices */

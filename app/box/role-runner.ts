@@ -1,6 +1,7 @@
 /** What `one-process.ts` and `separate-processes.ts` have in common: the two ways to run the services of a box. */
 
 import type { PortSharing } from '../platform/main-port.ts';
+import type { Admin } from './admin/start.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { Output } from './output.ts';
 import type { BoxPlan, Role } from './roles.ts';
@@ -15,6 +16,8 @@ export interface RunnerContext {
   /** Receives the services' Prometheus reports. Undefined if metrics are off. */
   readonly collectMetrics: ((report: unknown) => void) | undefined;
   readonly shutdown: Shutdown;
+  /** Undefined without `--admin`, which needs one process. */
+  readonly admin: Admin | undefined;
 }
 
 export interface RoleRunner {

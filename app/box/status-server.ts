@@ -10,6 +10,7 @@ import type { PortSharing } from '../platform/main-port.ts';
 import { rootPaths } from '../platform/path-prefix.ts';
 import { createConnectPage } from './connect-page.ts';
 import type { ExternalAccounts } from './external-accounts-files.ts';
+import { type CheckHealth, failingNames } from './health.ts';
 import { listenHostOf } from './listening.ts';
 import type { MonitoringContext } from './monitoring.ts';
 import type { Stoppable } from './shutdown.ts';
@@ -22,12 +23,12 @@ const CONNECT_PATHS = ['/connect_another_device', '/pair', '/pages/connect'];
 
 interface StatusContext extends MonitoringContext {
   readonly release: string;
-  readonly failingChecks: () => Promise<readonly string[]>;
+  readonly checkHealth: CheckHealth;
   readonly sharing: PortSharing;
 }
 
 export async function startStatusServer(accounts: ExternalAccounts, context: StatusContext): Promise<Stoppable> {
-  const { config, ports, certificate, release, failingChecks, sharing } = context;
+  const { config, ports, certificate, release, checkHealth, sharing } = context;
   const tls = tlsFiles(certificate?.certificateFile, certificate?.keyFile);
   const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs: DRAIN_MS, tls, sharing });
   const sendPage = await createConnectPage(accounts, join(release, 'pages'));
@@ -42,7 +43,7 @@ export async function startStatusServer(accounts: ExternalAccounts, context: Sta
     // Monitors may use any path prefix and method.
     if (!/^[^?]*\/__heartbeat__(\?|$)/.test(url))
       return reply.code(404).send({ message: 'This server has no accounts: it serves only Sync' });
-    const failing = await failingChecks().catch(() => ['box']);
+    const failing = await checkHealth().then(failingNames, () => ['box']);
     return failing.length === 0 ? {} : reply.code(503).send({ failing });
   });
   await app.listen({ host: listenHostOf(config), port: ports.webhead });

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { accountsCommand } from './accounts/command.ts';
+import { adminCommand } from './admin.ts';
 import { assertionsCommand } from './assertions.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from './assignments/commands.ts';
 import { backupCommand, restoreCommand } from './backup/command.ts';
@@ -15,6 +16,7 @@ export function serviceCommands(...extraCommands: readonly Command[]): readonly 
   return [
     startCommand(),
     accountsCommand(),
+    adminCommand(),
     backupCommand(),
     restoreCommand(),
     migrateCommand(),

@@ -38,17 +38,17 @@ async function findTarget(options: TargetOptions): Promise<Target> {
     if (operatorSecret === undefined) throw new Error('--dbwriter needs --operator-secret');
     return { dbwriterUrl: dbwriter, operatorSecret, signingSecret: signingSecret ?? '', contact };
   }
-  const path = join(resolve(data), OPERATORS_FILE);
-  const localTarget = await readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
-    if ((cause.cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOENT') throw cause;
-    throw new Error(
-      `no box has run on ${resolve(data)}: start one, or pass --dbwriter, or --environment in a checkout`,
-      {
-        cause: cause.cause,
-      },
-    );
-  });
+  const localTarget = await readLocalTarget(data, 'start one, or pass --dbwriter, or --environment in a checkout');
   return { ...localTarget, ...(signingSecret === undefined ? {} : { signingSecret }) };
+}
+
+/** Reads what the last start of a box recorded. @param advice ends the error for a folder on which no box has run */
+export function readLocalTarget(data: string, advice: string): Promise<OperatorsFile> {
+  const path = join(resolve(data), OPERATORS_FILE);
+  return readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
+    if ((cause.cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOENT') throw cause;
+    throw new Error(`no box has run on ${resolve(data)}: ${advice}`, { cause: cause.cause });
+  });
 }
 
 /** Returns the built-in storage service of the local box, unless the options select a remote dbwriter. */

@@ -1,6 +1,6 @@
 /**
  * The main port of a box (the single-host deployment). It passes `/1.0/*` to the token server, `/1.5/*` to the storage
- * service and everything else to its owner, under one limit on connections.
+ * service, `/admin` to the admin page and everything else to its owner, under one limit on connections.
  */
 
 import type { RequestListener, Server } from 'node:http';
@@ -26,6 +26,7 @@ export interface PortSharing {
   /** Undefined if the box does not run the service. */
   readonly tokenserver: RequestListener | undefined;
   readonly syncstorage: RequestListener | undefined;
+  readonly admin?: RequestListener | undefined;
   /** The path of the owner's public URL. */
   readonly pathPrefix: string;
   readonly log: Log;
@@ -43,11 +44,11 @@ export function sharePort(server: Server, options: MainPortOptions): Server {
     listener: owner,
     tokenserver = owner,
     syncstorage = respondUnavailable,
-    pathPrefix,
+    admin = owner,
     isDraining,
     log,
   } = options;
-  const listeners = { owner, tokenserver, syncstorage };
+  const listeners = { owner, tokenserver, syncstorage, admin };
   const { connections, watchRequest } = guardPort(server, log);
   server.requestTimeout = UPLOAD_TIMEOUT_MS;
   return server.on('request', (request, response) => {
@@ -55,7 +56,7 @@ export function sharePort(server: Server, options: MainPortOptions): Server {
     // as another request.
     if (request.rawHeaders.length >= 2 * HEADERS_MAX)
       return void response.writeHead(431, { connection: 'close' }).end();
-    const service = serviceOf(request.url ?? '', pathPrefix);
+    const service = serviceOf(request.url ?? '', options);
     if (service === 'syncstorage') {
       // This service rejects an unauthenticated request at once, and limits its users' slow transfers itself.
       const isAccepted = () => response.statusCode < 400;
@@ -66,8 +67,13 @@ export function sharePort(server: Server, options: MainPortOptions): Server {
   });
 }
 
-function serviceOf(target: string, pathPrefix: string): 'owner' | 'tokenserver' | 'syncstorage' {
+function serviceOf(
+  target: string,
+  { pathPrefix, admin }: PortSharing,
+): 'owner' | 'tokenserver' | 'syncstorage' | 'admin' {
   const [, fullPath = ''] = TARGET_PATH.exec(target) ?? [];
+  // Only below the prefix, which is the path that the operator's proxy restricts.
+  if (admin !== undefined && `${fullPath}/`.startsWith(`${pathPrefix}/admin/`)) return 'admin';
   const path = fullPath.startsWith(`${pathPrefix}/`) ? fullPath.slice(pathPrefix.length) : fullPath;
   const version = API_VERSION.exec(path)?.[1];
   if (version === '1.5' || WIPE_ON_404_PATHS.test(path)) return 'syncstorage';

@@ -5,33 +5,45 @@ import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
-import { buildSync } from 'esbuild';
+import { type BuildOptions, buildSync } from 'esbuild';
 
 /** The forms reject shorter passwords anyway. */
 const PASSWORD_CHARACTERS_MIN = 8;
+
+const BROWSER_OPTIONS: BuildOptions = {
+  bundle: true,
+  platform: 'browser',
+  target: ['firefox115', 'chrome115', 'safari16'],
+  format: 'esm',
+  minify: true,
+  legalComments: 'none',
+  // For reproducible output, ignore symlink targets and any external tsconfig.json.
+  preserveSymlinks: true,
+  tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+  logLevel: 'error',
+};
 
 /** Writes the files and a `manifest.json` with their names into `folder`. */
 export function buildPages({ root, folder }: { root: string; folder: string }): void {
   mkdirSync(folder, { recursive: true });
   const { metafile } = buildSync({
+    ...BROWSER_OPTIONS,
     absWorkingDir: root,
     entryPoints: {
       script: 'app/services/webhead/pages/browser/main.ts',
       style: 'app/services/webhead/pages/browser/style.css',
     },
     outdir: folder,
-    bundle: true,
-    platform: 'browser',
-    target: ['firefox115', 'chrome115', 'safari16'],
-    format: 'esm',
-    minify: true,
-    legalComments: 'none',
     entryNames: '[name]-[hash]',
-    // For reproducible output, ignore symlink targets and any external tsconfig.json.
-    preserveSymlinks: true,
-    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     metafile: true,
-    logLevel: 'error',
+  });
+  // The box puts these two into the admin page, so their names need no hash.
+  buildSync({
+    ...BROWSER_OPTIONS,
+    absWorkingDir: root,
+    entryPoints: ['app/box/admin/browser/main.ts', 'app/box/admin/browser/style.css'],
+    outdir: folder,
+    entryNames: 'admin',
   });
   const names = Object.keys(metafile.outputs).map((path) => basename(path));
   const script = names.find((name) => name.endsWith('.js'));

@@ -29,7 +29,7 @@ const SUCCESSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 /** @param account an email address, or except for `invite` a uid */
-export function sendAccountAction(writer: OperatorWriter, name: AccountActionName, account: string) {
+export async function sendAccountAction(writer: OperatorWriter, name: AccountActionName, account: string) {
   return name === 'invite' ? writer.operatorInvite({ email: account }) : writer[COMMANDS[name]]({ account });
 }
 

@@ -5,6 +5,7 @@ import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
 import { SIGN_UP_FILE } from '../../box/access-files.ts';
+import { ADMIN_TOKEN_FILE } from '../../box/admin/token-file.ts';
 import { BACKUP_HISTORY_FILE } from '../../box/backups/history.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
 import { isPresent } from '../../box/folder-secrets.ts';
@@ -28,6 +29,7 @@ const KNOWN_NAMES = [
   BACKUP_HISTORY_FILE,
   OPERATORS_FILE,
   ACCOUNTS_KEYS_FILE,
+  ADMIN_TOKEN_FILE,
   LOCAL_STORAGE_FILE,
   SIGN_UP_FILE,
   OLD_NODE_SECRETS,

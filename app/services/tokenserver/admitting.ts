@@ -10,6 +10,15 @@ import { TokenRefused } from './token-errors.ts';
 
 const NOT_ALLOWED = 'rejected a user who is not allowed';
 
+/** An authenticated user is not on the allow list. */
+export class UserNotAllowed extends TokenRefused {
+  readonly uid: string;
+  constructor(uid: string) {
+    super('NEW_USERS_DISABLED', { reason: 'the user is not allowed' });
+    this.uid = uid;
+  }
+}
+
 /** @throws TokenRefused */
 export type Admit = (user: { readonly email: string; readonly isRetired: boolean }) => Promise<void>;
 
@@ -26,7 +35,7 @@ export function createAdmission(allowListFile: string | undefined, log: Log): Ad
     if (admission === 'retired') throw new TokenRefused('INVALID_GENERATION', { reason: 'the user is retired' });
     const advice = `to admit them, run: picl-idp users allow ${uid} ${dataOption}`;
     limitedLog(log, uid, NOT_ALLOWED).warn({ uid }, `${NOT_ALLOWED}; ${advice}`);
-    throw new TokenRefused('NEW_USERS_DISABLED', { reason: 'the user is not allowed' });
+    throw new UserNotAllowed(uid);
   };
 }
 

@@ -3,6 +3,7 @@
  */
 
 import { readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { getCACertificates } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
 import { Agent, type Dispatcher } from 'undici';
@@ -27,7 +28,7 @@ import { openAssignmentReader } from '../../storage/open.ts';
 import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
-import { createAdmission } from './admitting.ts';
+import { createAdmission, UserNotAllowed } from './admitting.ts';
 import { readAllowedUids } from './allowed-users.ts';
 import { createAssigner } from './assigning.ts';
 import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
@@ -43,7 +44,11 @@ const ISSUER_CONNECTIONS_MAX = 8;
 const ISSUER_TIMEOUT_MS = 5000;
 const MAX_ISSUER_RESPONSE_BYTES = 65_536;
 
-export async function startTokenserver({ log, environment }: ServiceContext): Promise<HttpService> {
+/** @param onNotAllowed receives each request of an authenticated user who is not on the allow list */
+export async function startTokenserver(
+  { log, environment }: ServiceContext,
+  onNotAllowed?: (uid: string, request: IncomingMessage) => void,
+): Promise<HttpService> {
   const config = readTokenserverConfig(environment);
   const now = Date.now;
   const readSecret = () => readJsonSecret(config.TOKENSERVER_SIGNING_SECRET, signingSecretSchema);
@@ -99,6 +104,9 @@ export async function startTokenserver({ log, environment }: ServiceContext): Pr
     drainMs: config.TOKENSERVER_DRAIN_MS,
     publicUrl: config.TOKENSERVER_PUBLIC_URL,
     tls: tlsFiles(config.TOKENSERVER_TLS_CERTIFICATE_FILE, config.TOKENSERVER_TLS_PRIVATE_KEY_FILE),
+  });
+  app.addHook('onError', async (request, _reply, error) => {
+    if (error instanceof UserNotAllowed) onNotAllowed?.(error.uid, request.raw);
   });
   const { TOKENSERVER_CONNECTIONS_MAX: connectionsMax } = config;
   if (connectionsMax !== undefined)

@@ -4,7 +4,7 @@ import fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
-import { createHealthChecker } from '../../../app/box/health.ts';
+import { createHealthChecker, failingNames } from '../../../app/box/health.ts';
 import { createHealthChecks } from '../../../app/box/health-checks.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
@@ -17,7 +17,8 @@ function healthOf(check: () => Promise<void>) {
     ['disk', check],
     ['keyring', async () => undefined],
   ]);
-  return { state, health: createHealthChecker(checks, { log, now: () => state.now }) };
+  const checkHealth = createHealthChecker(checks, { log, now: () => state.now });
+  return { state, health: () => checkHealth().then(failingNames) };
 }
 
 test('any number of callers within two seconds cause one run of the checks', async () => {

@@ -1,0 +1,53 @@
+/** The admin page's routes for local accounts. */
+
+import type { FastifyInstance } from 'fastify';
+import { encodeQR } from 'qr';
+import * as z from 'zod';
+import { isNewEmailAddress } from '../../domain/accounts/email-address.ts';
+import type { Log } from '../../platform/log.ts';
+import type { OperatorWriter } from '../../storage/commands/table.ts';
+import { describeFailure, describeSuccess, sendAccountAction } from '../users/account-actions.ts';
+import { ACCOUNT_ACTIONS, type Account, type AccountAction, type ActionResult, type UserPage } from './api.ts';
+import { AdminError, logChange, PAGE_SIZE, pageQuery, parseInput, uid } from './requests.ts';
+
+const actionBody = z.discriminatedUnion('action', [
+  z.object({
+    action: z.literal('invite'),
+    account: z.string().trim().refine(isNewEmailAddress, 'an email address, such as ana@example.org'),
+  }),
+  z.object({
+    action: z.enum(Object.keys(ACCOUNT_ACTIONS) as AccountAction[]).exclude(['invite']),
+    // Not an address, which may belong to another account than the one that the operator saw.
+    account: uid,
+  }),
+]);
+
+interface AccountRouteOptions {
+  readonly writer: OperatorWriter;
+  readonly quotaBytes: number | null;
+  readonly log: Log;
+}
+
+export function registerAccountRoutes(api: FastifyInstance, { writer, quotaBytes, log }: AccountRouteOptions): void {
+  api.get('/accounts', async ({ query }): Promise<UserPage<Account>> => {
+    const { search, after } = parseInput(pageQuery, query);
+    // The log names accounts by their uid.
+    const searchedUid = uid.safeParse(search).data;
+    const shown = searchedUid === undefined ? undefined : await writer.operatorShow({ account: searchedUid });
+    if (shown?.outcome === 'found') return { users: [shown.account], next: null, quotaBytes };
+    const { accounts, next } = await writer.operatorList({ search, after, limit: PAGE_SIZE });
+    return { users: accounts, next, quotaBytes };
+  });
+
+  api.post('/accounts', async ({ body }): Promise<ActionResult> => {
+    const { action, account } = parseInput(actionBody, body);
+    const change = { command: action, uid: action === 'invite' ? undefined : account };
+    const result = await logChange(log, change, () => sendAccountAction(writer, action, account));
+    const failure = describeFailure(result, (name) => (name === 'list' ? 'the list' : `“${ACCOUNT_ACTIONS[name]}”`));
+    if (failure !== undefined) throw new AdminError(409, failure);
+    if (result.outcome !== 'link') return { message: describeSuccess(action, result.outcome) };
+    // With more error correction, the link for the longest address would not fit.
+    const qrCode = encodeQR(result.link, 'data-url', { ecc: 'low', border: 4, scale: 4 });
+    return { message: 'the link is ready', link: { url: result.link, qrCode, expiresAt: result.expiresAt } };
+  });
+}

@@ -1,0 +1,97 @@
+/** The JSON that the admin page and its server exchange. Times are ms since the epoch. It runs in browsers too. */
+
+/** The button of each action on a local account. */
+export const ACCOUNT_ACTIONS = {
+  invite: 'Invite',
+  'reset-link': 'Reset link',
+  verify: 'Verify',
+  'sign-out': 'Sign out',
+  lock: 'Lock',
+  unlock: 'Unlock',
+  'remove-second-factor': 'Remove second factor',
+  delete: 'Delete',
+} as const;
+export type AccountAction = keyof typeof ACCOUNT_ACTIONS;
+
+/** The button of each action on a user of external accounts. */
+export const USER_ACTIONS = { allow: 'Allow', disallow: 'Disallow', retire: 'Retire' } as const;
+export type UserAction = keyof typeof USER_ACTIONS;
+
+export interface HealthCheck {
+  readonly name: string;
+  /** Null if the check passes. */
+  readonly failure: { readonly reason: string; readonly fix: string } | null;
+}
+
+export interface StorageNode {
+  readonly node: string;
+  readonly users: number;
+  readonly capacity: number;
+  /** False if the operator has closed the node, or marked it as down. */
+  readonly isOpen: boolean;
+}
+
+export interface Backups {
+  readonly folder: string;
+  readonly isRunning: boolean;
+  readonly last?: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
+  readonly failure?: { readonly at: number; readonly reason: string } | undefined;
+  readonly isOverdue: boolean;
+  readonly nextAt: number;
+  readonly count: number;
+  readonly warnings: readonly string[];
+}
+
+export interface Status {
+  readonly version: string;
+  readonly checks: readonly HealthCheck[];
+  /** Null if the file system does not report it. */
+  readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
+  /** Null if the dbwriter does not respond. */
+  readonly nodes: readonly StorageNode[] | null;
+  /** Null without `--backups`. */
+  readonly backups: Backups | null;
+}
+
+export interface Account {
+  readonly uid: string;
+  readonly email: string;
+  readonly state: 'active' | 'invited' | 'unverified' | 'must-reset' | 'locked-out' | 'locked' | 'damaged';
+  readonly secondFactor: boolean;
+  readonly createdAt: number;
+  readonly lastUsedAt: number | null;
+  readonly devices: number;
+  /** Null if it is unknown. */
+  readonly storageBytes: number | null;
+}
+
+export interface SyncUser {
+  /** `UID@HOST`, or `UID:thunderbird@HOST` */
+  readonly user: string;
+  readonly state: 'active' | 'retired' | 'never synced';
+  readonly allowed: boolean | null;
+  readonly admitted: boolean | null;
+  readonly storageBytes: number | null;
+}
+
+export interface UserPage<User> {
+  readonly users: readonly User[];
+  /** The `after` parameter of the next page, or null on the last. */
+  readonly next: string | null;
+  /** Null if storage is unlimited, or external. */
+  readonly quotaBytes: number | null;
+}
+
+export interface RejectedUser {
+  readonly uid: string;
+  /** The time, address and user agent are those of the latest request. */
+  readonly at: number;
+  readonly address: string;
+  readonly userAgent: string;
+}
+
+export interface ActionResult {
+  /** Completes a sentence that starts with the user's name. */
+  readonly message: string;
+  readonly link?: { readonly url: string; readonly qrCode: string; readonly expiresAt: number };
+}

@@ -1,0 +1,46 @@
+/** Calls the admin API. The session is kept in the tab's storage, because other origins could send a cookie along. */
+
+import { UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+
+const SESSION_KEY = 'admin-session';
+/** Longer than the server's calls to the dbwriter. */
+const TIMEOUT_MS = 30_000;
+
+let onSessionEnd = (): void => undefined;
+
+export function hasSession(): boolean {
+  return sessionStorage.getItem(SESSION_KEY) !== null;
+}
+
+export function startSession(session: string): void {
+  sessionStorage.setItem(SESSION_KEY, session);
+}
+
+export function endSession(): void {
+  sessionStorage.removeItem(SESSION_KEY);
+  onSessionEnd();
+}
+
+export function whenSessionEnds(listener: () => void): void {
+  onSessionEnd = listener;
+}
+
+/** Sends a GET request, or a POST request if there is a body. @throws UserFacingError */
+export async function call<Result>(path: string, body?: object): Promise<Result> {
+  const session = sessionStorage.getItem(SESSION_KEY);
+  const headers = new Headers(session === null ? {} : { authorization: `Bearer ${session}` });
+  if (body !== undefined) headers.set('content-type', 'application/json');
+  const response = await fetch(`${document.body.dataset['api']}/${path}`, {
+    method: body === undefined ? 'GET' : 'POST',
+    headers,
+    body: body === undefined ? null : JSON.stringify(body),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch(() => {
+    throw new UserFacingError('The server did not respond. Refresh, and check whether your change was made.');
+  });
+  if (response.ok) return response.json();
+  if (response.status === 401) endSession();
+  // A proxy's error page is not JSON.
+  const { message = `The server responded with status ${response.status}.` } = await response.json().catch(() => ({}));
+  throw new UserFacingError(message);
+}

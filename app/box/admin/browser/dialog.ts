@@ -1,0 +1,75 @@
+/** The dialog for one user. It offers the actions, asks before a destructive one, and shows the result. */
+
+import { element, runAction, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+import type { ActionResult } from '../api.ts';
+import { copy, create, createButton, formatTime } from './elements.ts';
+
+export interface DialogAction {
+  readonly label: string;
+  /** What the operator must confirm first. It names the user. */
+  readonly question: string | undefined;
+  readonly run: () => Promise<ActionResult>;
+}
+
+export interface DialogUser {
+  readonly name: string;
+  readonly details: string;
+  readonly actions: readonly DialogAction[];
+}
+
+const dialog = element<HTMLDialogElement>('dialog');
+
+export function showActions(user: DialogUser): void {
+  const buttons = user.actions.map((action) =>
+    createButton(action.label, 'second', () => (action.question === undefined ? run(user, action) : ask(user, action))),
+  );
+  show(user.name, create('p', 'hint', user.details), create('div', 'buttons', ...buttons));
+}
+
+export function showLink(name: string, { url, qrCode, expiresAt }: NonNullable<ActionResult['link']>): void {
+  const image = Object.assign(create('img', ''), { id: 'qr-code', src: qrCode, alt: 'QR code of the link' });
+  const copyButton = createButton('Copy the link', '', () => void runAction([copyButton], () => copy(url)));
+  show(
+    name,
+    create('p', '', `Give this link only to ${name}. It works once, until ${formatTime(expiresAt)}.`),
+    create('p', 'secret', url),
+    image,
+    create('div', 'buttons', copyButton),
+  );
+}
+
+/** Adds the user's name to the result of an action, or to its error. */
+export async function withName(name: string, action: Promise<ActionResult>): Promise<ActionResult> {
+  try {
+    const result = await action;
+    return { ...result, message: `${name}: ${result.message}` };
+  } catch (error) {
+    throw error instanceof UserFacingError ? new UserFacingError(`${name}: ${error.message}`) : error;
+  }
+}
+
+function ask(user: DialogUser, action: DialogAction): void {
+  const cancel = createButton('Cancel', 'second', () => showActions(user));
+  const confirm = createButton(action.label, 'danger', () => run(user, action));
+  show(user.name, create('p', 'warning', action.question ?? ''), create('div', 'buttons', cancel, confirm));
+}
+
+function run({ name }: DialogUser, action: DialogAction): void {
+  void runAction([...dialog.querySelectorAll('button')], async () => {
+    const { message, link } = await withName(name, action.run());
+    if (link === undefined) {
+      show(name);
+      return message;
+    }
+    showLink(name, link);
+    return '';
+  });
+}
+
+function show(name: string, ...content: readonly HTMLElement[]): void {
+  element('status').textContent = '';
+  element('dialog-title').textContent = name;
+  element('dialog-content').replaceChildren(...content);
+  if (!dialog.open) dialog.showModal();
+  element('dialog-title').focus();
+}

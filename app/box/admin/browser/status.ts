@@ -1,0 +1,78 @@
+/** The status section: health checks, disk, capacity and backups. */
+
+import { element, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+import type { Backups, HealthCheck, Status, StorageNode } from '../api.ts';
+import { call } from './client.ts';
+import { create, createUsage, formatSize, formatTime } from './elements.ts';
+
+const BACKUP_POLL_INTERVAL_MS = 1000;
+
+export async function showStatus(): Promise<Status> {
+  const status = await call<Status>('status');
+  const { version, checks, disk, nodes, backups } = status;
+  element('version').textContent = version;
+  element('health').replaceChildren(...describeChecks(checks));
+  element('disk').replaceChildren(describeDisk(disk));
+  element('capacity').replaceChildren(...describeNodes(nodes));
+  element('backups').replaceChildren(...describeBackups(backups));
+  element('back-up').hidden = backups === null;
+  return status;
+}
+
+/** Resolves when the backup has ended. @returns the message for the status line */
+export async function backUp(): Promise<string> {
+  await call('backups', {});
+  let { backups } = await showStatus();
+  while (backups?.isRunning === true) {
+    await new Promise((resolve) => setTimeout(resolve, BACKUP_POLL_INTERVAL_MS));
+    ({ backups } = await showStatus());
+  }
+  if (backups?.failure !== undefined) throw new UserFacingError('The backup failed.');
+  return 'The backup is written and verified.';
+}
+
+function describeChecks(checks: readonly HealthCheck[]): readonly HTMLElement[] {
+  const failures = checks.flatMap(({ name, failure }) =>
+    failure === null
+      ? []
+      : [create('p', 'warning', create('strong', '', `${name} fails: `), `${failure.reason}. ${failure.fix}`)],
+  );
+  const passing = checks.filter(({ failure }) => failure === null).map(({ name }) => name);
+  const summary = failures.length === 0 ? [create('p', '', 'All checks pass')] : failures;
+  return [...summary, create('p', 'hint', `Passing: ${passing.join(', ') || 'none'}`)];
+}
+
+function describeDisk(disk: Status['disk']): HTMLElement | string {
+  if (disk === null) return 'Unknown';
+  const { freeBytes, totalBytes } = disk;
+  return createUsage(`${formatSize(freeBytes)} free of ${formatSize(totalBytes)}`, totalBytes - freeBytes, totalBytes);
+}
+
+function describeNodes(nodes: readonly StorageNode[] | null): readonly (HTMLElement | string)[] {
+  if (nodes === null) return ['Unknown, because the dbwriter does not respond'];
+  if (nodes.length === 0) return ['There is no storage node'];
+  return nodes.flatMap(({ node, users, capacity, isOpen }) => {
+    const where = nodes.length === 1 ? '' : ` on ${node}`;
+    const text = `${users.toLocaleString('en')} of ${capacity.toLocaleString('en')} Sync users${where}`;
+    const usage = create('p', '', createUsage(text, users, capacity));
+    if (!isOpen) return [usage, create('p', 'hint', 'Closed to new users')];
+    if (users < capacity) return [usage];
+    const command = create('code', '', `picl-idp nodes update ${node} --capacity USERS`);
+    return [usage, create('p', 'warning', 'It is full, so new users cannot sync. To admit more, run ', command)];
+  });
+}
+
+function describeBackups(backups: Backups | null): readonly HTMLElement[] {
+  if (backups === null)
+    return [create('p', 'warning', 'Off. Start the server with ', create('code', '', '--backups FOLDER'))];
+  const { folder, isRunning, last, failure, isOverdue, nextAt, count } = backups;
+  const warnings = [...backups.warnings];
+  if (isOverdue) warnings.unshift('A backup is overdue.');
+  if (failure !== undefined) warnings.unshift(`The backup of ${formatTime(failure.at)} failed: ${failure.reason}`);
+  const next = isRunning ? 'One is running now' : `Next: ${formatTime(nextAt)}`;
+  return [
+    create('p', '', last === undefined ? 'None yet' : `Last: ${formatTime(last.madeAt)}, ${formatSize(last.bytes)}`),
+    ...warnings.map((warning) => create('p', 'warning', warning)),
+    create('p', 'hint', `${next}. ${count} kept in `, create('code', '', folder)),
+  ];
+}

@@ -1,0 +1,66 @@
+/** The sections for external accounts: the rejected users, and those who are allowed or have synced. */
+
+import { uidOfUser } from '../../../domain/assignments/account-users.ts';
+import { element, runAction } from '../../../services/webhead/pages/browser/form.ts';
+import { type ActionResult, type RejectedUser, type SyncUser, USER_ACTIONS, type UserAction } from '../api.ts';
+import { call } from './client.ts';
+import { withName } from './dialog.ts';
+import { create, createButton, formatTime } from './elements.ts';
+import { setUpUserList, type UserRow } from './user-list.ts';
+
+const QUESTIONS: Partial<Record<UserAction, (uid: string) => string>> = {
+  disallow: (uid) => `Disallow ${uid}? Their devices stop syncing within an hour, and their data stays.`,
+  retire: (uid) => `Retire ${uid}? They can never sync here again, and their data is deleted a week later.`,
+};
+
+/** @returns a function that loads the sections' data */
+export function setUpSyncUsers(): () => Promise<unknown> {
+  const send = async (action: UserAction, uid: string) => {
+    const result = await call<ActionResult>('users', { action, uid });
+    // The change is made, so its result must be shown even if the lists fail to load.
+    await load().catch(() => undefined);
+    return result;
+  };
+  const toRow = (syncUser: SyncUser): UserRow => {
+    const { user, storageBytes } = syncUser;
+    const uid = uidOfUser(user);
+    const actions = actionsFor(syncUser).map((action) => ({
+      label: USER_ACTIONS[action],
+      question: QUESTIONS[action]?.(uid),
+      run: () => send(action, uid),
+    }));
+    const summary = summarize(syncUser);
+    return { name: user.replace(/@.*/, ''), summary, details: `${summary} · ${user}`, storageBytes, actions };
+  };
+  const loadUsers = setUpUserList('users', toRow);
+  const loadRejectedUsers = async () => {
+    const users = await call<readonly RejectedUser[]>('rejected-users');
+    const rows = users.map((user) => createRejectedRow(user, () => send('allow', user.uid)));
+    element('rejected').replaceChildren(...(rows.length > 0 ? rows : [create('li', 'hint', 'None since the start.')]));
+  };
+  const load = () => Promise.all([loadUsers(), loadRejectedUsers()]);
+  return load;
+}
+
+function createRejectedRow({ uid, at, address, userAgent }: RejectedUser, allow: () => Promise<ActionResult>) {
+  const button = createButton(USER_ACTIONS.allow, '', () => {
+    void runAction([button], async () => (await withName(uid, allow())).message);
+  });
+  button.ariaLabel = `${USER_ACTIONS.allow} ${uid}`;
+  const request = create('span', 'hint', `${formatTime(at)} from ${address}`);
+  return create('li', '', create('strong', '', uid), request, create('span', 'hint', userAgent), button);
+}
+
+function summarize({ state, admitted }: SyncUser): string {
+  if (state === 'retired') return 'Retired';
+  const access = admitted === null ? 'Access unknown' : admitted ? 'May sync' : 'Not allowed';
+  return state === 'never synced' ? `${access} · has not synced yet` : access;
+}
+
+function actionsFor({ state, allowed }: SyncUser): readonly UserAction[] {
+  const actions: UserAction[] = [];
+  if (allowed === true) actions.push('disallow');
+  else if (state !== 'retired') actions.push('allow');
+  if (state === 'active') actions.push('retire');
+  return actions;
+}

@@ -1,0 +1,33 @@
+/** The users of external accounts whom the token server has rejected recently. They are kept only in memory. */
+
+import type { IncomingMessage } from 'node:http';
+import { LRUCache } from 'lru-cache';
+import { clientIp } from '../../platform/client-ip.ts';
+import { DAY_MS } from '../../platform/durations.ts';
+import type { RejectedUser } from './api.ts';
+
+/** Anyone with an account can add an entry. A user who was pushed out returns with their next attempt to sync. */
+const USERS_MAX = 50;
+const KEPT_MS = 7 * DAY_MS;
+const TEXT_CHARACTERS_MAX = 255;
+
+export interface RejectedUsers {
+  add(uid: string, request: IncomingMessage): void;
+  remove(uid: string): void;
+  /** Newest first. */
+  list(): readonly RejectedUser[];
+}
+
+/** @param proxies the number of trusted reverse proxies */
+export function createRejectedUsers(proxies: number, now: () => number): RejectedUsers {
+  const usersByUid = new LRUCache<string, RejectedUser>({ max: USERS_MAX });
+  return {
+    add: (uid, request) => {
+      const address = clientIp(request, proxies).slice(0, TEXT_CHARACTERS_MAX);
+      const userAgent = request.headers['user-agent']?.slice(0, TEXT_CHARACTERS_MAX) ?? '';
+      usersByUid.set(uid, { uid, at: now(), address, userAgent });
+    },
+    remove: (uid) => void usersByUid.delete(uid),
+    list: () => [...usersByUid.values()].filter(({ at }) => now() - at < KEPT_MS),
+  };
+}

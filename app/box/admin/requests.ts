@@ -1,0 +1,51 @@
+/** What the routes of the admin page share: input validation, errors for the operator, and the log of changes. */
+
+import * as z from 'zod';
+import type { Log } from '../../platform/log.ts';
+
+/** Each listed user costs a few queries and a call to the storage service. */
+export const PAGE_SIZE = 25;
+
+export const pageQuery = z.object({
+  search: z.string().trim().max(255, 'at most 255 characters').default(''),
+  after: z.string().min(3).max(1024).optional(),
+});
+
+export const uid = z
+  .string()
+  .trim()
+  .toLowerCase()
+  .regex(/^[0-9a-f]{32}$/, '32 hexadecimal digits');
+
+/** The page shows this error's message. */
+export class AdminError extends Error {
+  override readonly name = 'AdminError';
+  readonly statusCode: number;
+  constructor(statusCode: number, message: string) {
+    super(message);
+    this.statusCode = statusCode;
+  }
+}
+
+/** @throws AdminError that names the field and what it allows */
+export function parseInput<Schema extends z.ZodType>(schema: Schema, input: unknown): z.infer<Schema> {
+  const parsed = schema.safeParse(input);
+  if (parsed.success) return parsed.data;
+  const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'body'}: ${message}`);
+  throw new AdminError(400, `Invalid ${issues.join('; ')}`);
+}
+
+/** Runs a change, and logs its outcome. After an error the outcome is `failed`, although the change may be stored. */
+export async function logChange<Result extends { readonly outcome: string; readonly uid?: string }>(
+  log: Log,
+  { command, uid }: { readonly command: string; readonly uid?: string | undefined },
+  change: () => Promise<Result>,
+): Promise<Result> {
+  let result: Result | undefined;
+  try {
+    result = await change();
+    return result;
+  } finally {
+    log.info({ command, uid: result?.uid ?? uid, outcome: result?.outcome ?? 'failed' }, 'admin action');
+  }
+}

@@ -1,0 +1,76 @@
+/** The admin page's routes for the server's status and its backups. */
+
+import { statfs } from 'node:fs/promises';
+import type { FastifyInstance } from 'fastify';
+import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
+import type { Log } from '../../platform/log.ts';
+import { outsideRequests } from '../../platform/request-id.ts';
+import { readVersion } from '../../platform/version.ts';
+import type { NodeWriter } from '../../storage/commands/table.ts';
+import type { BackupScheduler } from '../backups/scheduler.ts';
+import type { CheckHealth, CheckResult } from '../health.ts';
+import type { HealthCheck, Status, StorageNode } from './api.ts';
+import { AdminError, logChange } from './requests.ts';
+
+const SERVICE_FIX =
+  'Read the error in the server’s log, and restart the server. If a database is damaged, restore a backup.';
+const FIXES: Readonly<Record<string, string>> = {
+  disk: 'Free some space on the data folder’s disk, and check that it is mounted and writable.',
+  databases: 'Put the file back or correct its permissions. If it is lost, stop the server and restore a backup.',
+  keyring: 'Put the original secrets/sealing-keyring.json back before you restart. Every backup has a copy.',
+  secrets: 'Put the file back or correct its permissions before you restart. Every backup has a copy.',
+  tokenserver: `With external accounts, check the allow list, the clock, and the route to the accounts service. ${SERVICE_FIX}`,
+};
+
+export interface StatusRouteOptions {
+  /** The data folder. */
+  readonly folder: string;
+  readonly writer: NodeWriter;
+  readonly checkHealth: CheckHealth;
+  /** Undefined without `--backups`. */
+  readonly backups: Pick<BackupScheduler, 'status' | 'backUpNow'> | undefined;
+  readonly log: Log;
+}
+
+export function registerStatusRoutes(api: FastifyInstance, options: StatusRouteOptions): void {
+  const { folder, writer, checkHealth, backups, log } = options;
+  const version = readVersion();
+
+  api.get('/status', async (): Promise<Status> => {
+    // The status matters most when parts of the server fail. The health checks report the reasons.
+    const [results, disk, nodes] = await Promise.all([
+      checkHealth(),
+      measureDisk(folder).catch(() => null),
+      listNodes(writer).catch(() => null),
+    ]);
+    return { version, checks: results.map(withFix), disk, nodes, backups: backups?.status() ?? null };
+  });
+
+  api.post('/backups', async () => {
+    if (backups === undefined) throw new AdminError(409, 'Backups are off. Start the server with --backups FOLDER.');
+    return logChange(log, { command: 'back-up' }, async () => {
+      // The schedule's later log lines must not carry this request's id.
+      outsideRequests(() => backups.backUpNow());
+      return { outcome: 'started' };
+    });
+  });
+}
+
+function withFix({ name, reason }: CheckResult): HealthCheck {
+  return { name, failure: reason === undefined ? null : { reason, fix: FIXES[name] ?? SERVICE_FIX } };
+}
+
+async function measureDisk(folder: string): Promise<Status['disk']> {
+  const { bavail, blocks, bsize } = await statfs(folder);
+  return blocks === 0 ? null : { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+async function listNodes(writer: NodeWriter): Promise<readonly StorageNode[]> {
+  const { nodes } = await writer.listNodes({ service: SYNC_SERVICE });
+  return nodes.map(({ node, load, capacity, closed, down }) => ({
+    node,
+    users: load,
+    capacity,
+    isOpen: !closed && !down,
+  }));
+}

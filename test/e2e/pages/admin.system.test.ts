@@ -1,0 +1,258 @@
+/** Tests the admin page in Chromium: every view and action, with the keyboard, and with the accessibility checks. */
+
+import { renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import axe from 'axe-core';
+import type { Browser, Page } from 'playwright-core';
+import { encodeQR } from 'qr';
+import { createAccountsClient } from '../../../app/client/client.ts';
+import { type AccountsStandIn, startAccountsStandIn } from '../../support/accounts-stand-in.ts';
+import { printedAdminUrl, revealToken, signInAsAdmin } from '../../support/admin.ts';
+import { enroll } from '../../support/authenticator.ts';
+import { startBox, type TestBox } from '../../support/box.ts';
+import { hasBrowser, problemsIn, startBrowser } from '../../support/browser.ts';
+import { piclIdp } from '../../support/cli/picl-idp.ts';
+import { keyIdAt } from '../../support/sync-requests.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { findViolations } from './accessibility-cases.ts';
+
+jest.setTimeout(120_000);
+
+const LAN_HOST = 'nas.example.test';
+const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`;
+
+(hasBrowser() ? describe : describe.skip)('the admin page', () => {
+  let browser: Browser;
+  let box: TestBox;
+  let page: Page;
+  let problems: readonly string[] = [];
+  beforeAll(async () => {
+    browser = await startBrowser({ args: ['--no-sandbox', '--disable-dev-shm-usage', RESOLVER_RULES] });
+  });
+  afterAll(() => browser?.close());
+  afterEach(() => expect(problems).toEqual([]));
+
+  async function openPage(url: string): Promise<void> {
+    const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
+    problems = problemsIn(context);
+    await context.addInitScript({ content: axe.source });
+    page = await context.newPage();
+    await page.goto(url);
+  }
+
+  const button = (name: string) => page.getByRole('button', { name, exact: true });
+  const dialogButton = (name: string) => page.getByRole('dialog').getByRole('button', { name, exact: true });
+  const statusSays = (text: string) => page.locator('#status', { hasText: text }).waitFor();
+  const rowSays = (name: string, text: string) =>
+    page.locator('#users li', { hasText: name }).filter({ hasText: text }).waitFor();
+  const listedNames = () => page.locator('#users strong').allTextContents();
+  const expectAccessible = async () => expect(await findViolations({ page })).toEqual([]);
+  const focusedName = () =>
+    page.evaluate(() => document.activeElement?.ariaLabel ?? document.activeElement?.textContent);
+
+  async function signIn(token: string): Promise<void> {
+    await page.getByLabel('Admin token').fill(token);
+    await page.keyboard.press('Enter');
+    await page.locator('#users li').first().waitFor();
+  }
+
+  async function pressWithKeyboard(name: string): Promise<void> {
+    for (let presses = 0; presses < 20 && (await focusedName()) !== name; presses += 1)
+      await page.keyboard.press('Tab');
+    expect(await focusedName()).toBe(name);
+    await page.keyboard.press('Enter');
+  }
+
+  /** Runs an action that must ask first, and name the user. */
+  async function confirm(name: string, action: string, result: string): Promise<void> {
+    await button(`Manage ${name}`).click();
+    await dialogButton(action).click();
+    expect(await page.locator('dialog .warning').textContent()).toContain(name);
+    await dialogButton(action).click();
+    await statusSays(`${name}: ${result}`);
+    await button('Close').click();
+  }
+
+  describe('with local accounts', () => {
+    const folder = tempDir();
+    const backups = join(folder, 'backups');
+    let token: string;
+    beforeAll(async () => {
+      box = await startBox({ parameters: ['--admin', '--backups', backups, '--storage-quota', '10'] });
+    });
+    afterAll(() => box?.stop());
+
+    test('reveals the token once, and signs in with it', async () => {
+      await openPage(printedAdminUrl(box));
+      await button('Show the token').waitFor();
+      expect(page.url()).toBe(`${box.accountsUrl}/admin`);
+      await expectAccessible();
+      await pressWithKeyboard('Show the token');
+      await button('Copy the token').click();
+      await statusSays('Copied');
+      token = await page.evaluate(() => navigator.clipboard.readText());
+      await page.getByLabel('Admin token').fill('0'.repeat(64));
+      await page.keyboard.press('Enter');
+      await statusSays('That is not the admin token');
+      await expectAccessible();
+      await signIn(token);
+      expect(await page.content()).not.toContain(token);
+      expect(await page.context().storageState()).toEqual({ cookies: [], origins: [] });
+      await page.goto(printedAdminUrl(box));
+      await button('Show the token').click();
+      await statusSays('This link was used');
+      await page.reload();
+      await page.getByText('All checks pass').waitFor();
+    });
+
+    test('invites and deletes a user with the keyboard alone', async () => {
+      const email = "o'brien&amp@example.org";
+      await page.getByLabel('Email address').fill(email);
+      await page.keyboard.press('Enter');
+      await page.locator('#qr-code').waitFor();
+      await expectAccessible();
+      await pressWithKeyboard('Copy the link');
+      await statusSays('Copied');
+      const link = await page.evaluate(() => navigator.clipboard.readText());
+      expect(new URL(link).searchParams.get('email')).toBe(email);
+      const qrCode = encodeQR(link, 'data-url', { ecc: 'low', border: 4, scale: 4 });
+      expect(await page.locator('#qr-code').getAttribute('src')).toBe(qrCode);
+      await page.keyboard.press('Escape');
+      await rowSays(email, '0 KiB of 10 MiB');
+      await expectAccessible();
+      await pressWithKeyboard(`Manage ${email}`);
+      await expectAccessible();
+      await pressWithKeyboard('Delete');
+      await expectAccessible();
+      await pressWithKeyboard('Delete');
+      await statusSays(`${email}: deleted`);
+      await expectAccessible();
+      await pressWithKeyboard('Close');
+      await page.locator('#users-title:focus').waitFor();
+      expect(await listedNames()).toEqual([]);
+    });
+
+    test('verifies, removes the second factor, signs out, locks, unlocks and creates a reset link', async () => {
+      const client = createAccountsClient({ url: box.accountsUrl });
+      const email = 'ben@example.org';
+      const { sessionToken } = await client.createAccount({ email, password: 'a long password' });
+      await button('Refresh').click();
+      await confirm(email, 'Verify', 'verified');
+      await enroll(client, sessionToken);
+      await button('Refresh').click();
+      await rowSays(email, 'two-step on');
+      await confirm(email, 'Remove second factor', 'two-step authentication is off');
+      await confirm(email, 'Sign out', 'signed out everywhere');
+      await rowSays(email, 'Active · not signed in · two-step off');
+      await confirm(email, 'Lock', 'locked');
+      await page.locator(`[aria-label="Manage ${email}"]:focus`).click();
+      await dialogButton('Unlock').click();
+      await statusSays('unlocked');
+      await button('Close').click();
+      await button(`Manage ${email}`).click();
+      await dialogButton('Reset link').click();
+      expect(await page.locator('dialog .secret').textContent()).toContain('/complete_reset_password?');
+      await button('Close').click();
+    });
+
+    test('neither Cancel nor the second click of a double click deletes', async () => {
+      await button('Manage ben@example.org').click();
+      await dialogButton('Delete').click();
+      await dialogButton('Delete').dispatchEvent('click', { detail: 2 });
+      await dialogButton('Cancel').click();
+      await button('Close').click();
+      expect((await piclIdp(['accounts', 'show', 'ben@example.org', '--data', box.dataFolder])).code).toBe(0);
+    });
+
+    test('pages and searches', async () => {
+      const admin = await signInAsAdmin(box, token);
+      for (let number = 10; number < 40; number += 1)
+        await admin.call('accounts', { action: 'invite', account: `u${number}@example.org` });
+      await button('Refresh').click();
+      await button('Next page').click();
+      await rowSays('u39@', 'Invited');
+      expect([(await listedNames()).length, await button('Next page').isVisible()]).toEqual([6, false]);
+      await button('Previous page').click();
+      await rowSays('ben@', 'Active');
+      await page.getByLabel('Address or uid').fill(' U3');
+      await page.keyboard.press('Enter');
+      await statusSays('Users on page 1: 10');
+      expect((await listedNames())[0]).toBe('u30@example.org');
+    });
+
+    test('shows a failed backup, and then a good one', async () => {
+      await button('Back up now').click();
+      await statusSays('written and verified');
+      renameSync(backups, `${backups}.away`);
+      writeFileSync(backups, '');
+      await button('Back up now').click();
+      await statusSays('The backup failed');
+      expect(await page.locator('#backups .warning').textContent()).toContain(backups);
+      await expectAccessible();
+      renameSync(backups, `${backups}.file`);
+      renameSync(`${backups}.away`, backups);
+      await button('Back up now').click();
+      await statusSays('written and verified');
+      expect(await page.locator('#backups .warning').count()).toBe(0);
+    });
+
+    test('signs out on the server, and asks for the token when a session has ended', async () => {
+      const session = await page.evaluate(() => sessionStorage.getItem('admin-session') ?? '');
+      await button('Sign out').click();
+      await statusSays('You are signed out');
+      expect(await listedNames()).toEqual([]);
+      await page.evaluate((ended) => sessionStorage.setItem('admin-session', ended), session);
+      await page.reload();
+      await statusSays('Your session has ended');
+      await signIn(token);
+    });
+
+    test('offers no sign-in over plain HTTP from another host', async () => {
+      await openPage(`http://${LAN_HOST}:${new URL(box.accountsUrl).port}/admin`);
+      expect(await page.getByRole('heading').allTextContents()).toEqual(['This connection is not encrypted']);
+      await expectAccessible();
+    });
+  });
+
+  describe('with external accounts', () => {
+    const uid = 'a0'.repeat(16);
+    let accounts: AccountsStandIn;
+    beforeAll(async () => {
+      accounts = await startAccountsStandIn();
+      box = await startBox({ parameters: ['--admin', '--accounts', accounts.url, '--proxies', '1'] });
+    });
+    afterAll(async () => {
+      await box?.stop();
+      accounts?.stop();
+    });
+
+    const requestToken = async (text: string) => {
+      const credentials = {
+        authorization: `Bearer ${await accounts.sign(uid)}`,
+        'x-keyid': keyIdAt(1_700_000_000_000),
+      };
+      return (await fetch(box.tokensUrl, { headers: { ...credentials, 'user-agent': text, 'x-forwarded-for': text } }))
+        .status;
+    };
+
+    test("shows a rejected user's headers as text, and allows, disallows and retires the user", async () => {
+      const markup = `<b id="bold">${'wide'.repeat(50)}</b>`;
+      expect(await requestToken(markup)).toBe(401);
+      await openPage(`${box.accountsUrl}/admin`);
+      await signIn(await revealToken(box));
+      await page.locator('#rejected').getByText(markup, { exact: true }).waitFor();
+      expect(await page.locator('#bold').count()).toBe(0);
+      await expectAccessible();
+      await pressWithKeyboard(`Allow ${uid}`);
+      await statusSays(`${uid}: allowed`);
+      await rowSays(uid, 'May sync · has not synced yet');
+      expect(await requestToken('Firefox')).toBe(200);
+      await expectAccessible();
+      await confirm(uid, 'Disallow', 'disallowed');
+      await rowSays(uid, 'Not allowed');
+      await confirm(uid, 'Retire', 'retired');
+      await rowSays(uid, 'Retired');
+    });
+  });
+});
