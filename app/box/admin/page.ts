@@ -38,7 +38,7 @@ const SIGN_IN = `<section id="setup" hidden>
 <label>Admin token<input name="token" type="password" autocomplete="current-password" required></label>
 <button type="submit">Sign in</button>
 </form>
-<p class="other">Until the first sign-in, the server prints a link to the token when it starts. If the token is lost, run <code>picl-idp admin reset-token</code>.</p>
+<p class="other">Until the first sign-in, each start of the server prints a link to a new token. If the token is lost, run <code>picl-idp admin reset-token</code>.</p>
 </section>`;
 
 const STATUS = `<h2>Status</h2>

@@ -76,10 +76,10 @@ function registerSignIn(api: FastifyInstance, sessions: Sessions, { folder, now,
       limitedLog(log).warn('refused an admin setup link');
       throw new AdminError(
         403,
-        'This link was used, has expired, or is from an earlier start. For a new one, run: picl-idp admin reset-token',
+        'This link was used, has expired, or is from an earlier start. If you saved the token, sign in with it.',
       );
     }
-    log.info('revealed the admin token');
+    log.info('a setup link revealed a new admin token');
     return { token };
   });
 
@@ -97,10 +97,10 @@ function registerSignIn(api: FastifyInstance, sessions: Sessions, { folder, now,
 
 function requireSession(api: FastifyInstance, sessions: Sessions, log: Log): void {
   const sessionOf = ({ headers }: FastifyRequest) => /^Bearer (\w+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
-  const assertSignedIn = async (request: FastifyRequest) => {
+  // This hook runs after the body has arrived, so that a slow request cannot outlast its session.
+  api.addHook('preHandler', async (request) => {
     if (!(await sessions.use(sessionOf(request)))) throw new AdminError(401, 'Your session has ended. Sign in again.');
-  };
-  api.addHook('onRequest', assertSignedIn);
+  });
   // Only the operator may see the cause of an error, which can name files.
   api.setErrorHandler(async (error: FastifyError, _request, reply) => {
     if (error.statusCode !== undefined && error.statusCode < 500) throw error;

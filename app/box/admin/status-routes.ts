@@ -48,11 +48,13 @@ export function registerStatusRoutes(api: FastifyInstance, options: StatusRouteO
 
   api.post('/backups', async () => {
     if (backups === undefined) throw new AdminError(409, 'Backups are off. Start the server with --backups FOLDER.');
-    return logChange(log, { command: 'back-up' }, async () => {
+    const previous = backups.status().last?.name ?? null;
+    await logChange(log, { command: 'back-up' }, async () => {
       // The schedule's later log lines must not carry this request's id.
       outsideRequests(() => backups.backUpNow());
       return { outcome: 'started' };
     });
+    return { previous };
   });
 }
 

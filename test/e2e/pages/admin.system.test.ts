@@ -181,6 +181,27 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       expect((await listedNames())[0]).toBe('u30@example.org');
     });
 
+    test("a late link does not replace another user's dialog", async () => {
+      const released = Promise.withResolvers<void>();
+      await page.route('**/api/accounts', (route) => released.promise.then(() => route.continue()), { times: 1 });
+      await button('Manage u30@example.org').click();
+      await dialogButton('New invitation').click();
+      await page.keyboard.press('Escape');
+      await button('Manage u31@example.org').click();
+      released.resolve();
+      await statusSays('u30@example.org: the link arrived too late');
+      expect(await page.locator('#dialog-title').textContent()).toBe('u31@example.org');
+      await button('Close').click();
+    });
+
+    test("after a proxy's timeout, shows that the change was made", async () => {
+      await page.route('**/api/accounts', (route) => route.fetch().then(() => route.fulfill({ status: 504 })), {
+        times: 1,
+      });
+      await confirm('u32@example.org', 'Lock', 'The proxy responded with status 504. Refresh, and check');
+      await rowSays('u32@', 'Locked');
+    });
+
     test('shows a failed backup, and then a good one', async () => {
       await button('Back up now').click();
       await statusSays('written and verified');
@@ -206,6 +227,14 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       await page.reload();
       await statusSays('Your session has ended');
       await signIn(token);
+    });
+
+    test('does not report a backup as written if none was', async () => {
+      const { backups: status } = (await (await signInAsAdmin(box, token)).call('status')).body;
+      // What the page sees if a shutdown aborts the backup.
+      await page.route('**/api/backups', (route) => route.fulfill({ json: { previous: status.last.name } }));
+      await button('Back up now').click();
+      await statusSays('The backup did not finish');
     });
 
     test('offers no sign-in over plain HTTP from another host', async () => {
@@ -241,7 +270,8 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       expect(await requestToken(markup)).toBe(401);
       await openPage(`${box.accountsUrl}/admin`);
       await signIn(await revealToken(box));
-      await page.locator('#rejected').getByText(markup, { exact: true }).waitFor();
+      await page.locator('#rejected code').getByText(markup, { exact: true }).waitFor();
+      expect(await page.locator('#rejected').textContent()).toContain('from an unknown address');
       expect(await page.locator('#bold').count()).toBe(0);
       await expectAccessible();
       await pressWithKeyboard(`Allow ${uid}`);

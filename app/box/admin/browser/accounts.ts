@@ -1,9 +1,9 @@
 /** The sections for local accounts: inviting a user, and the actions on each. */
 
 import { element, field, onSubmit } from '../../../services/webhead/pages/browser/form.ts';
-import { ACCOUNT_ACTIONS, type Account, type AccountAction, type ActionResult } from '../api.ts';
-import { call } from './client.ts';
-import { showLink, withName } from './dialog.ts';
+import { ACCOUNT_ACTIONS, type Account, type AccountAction } from '../api.ts';
+import { change } from './client.ts';
+import { showResult } from './dialog.ts';
 import { formatTime } from './elements.ts';
 import { setUpUserList, type UserRow } from './user-list.ts';
 
@@ -27,12 +27,7 @@ const QUESTIONS: Partial<Record<AccountAction, (email: string) => string>> = {
 
 /** @returns a function that loads the sections' data */
 export function setUpAccounts(): () => Promise<unknown> {
-  const send = async (action: AccountAction, account: string) => {
-    const result = await call<ActionResult>('accounts', { action, account });
-    // The change is made, so its result must be shown even if the list fails to load.
-    await load().catch(() => undefined);
-    return result;
-  };
+  const send = (action: AccountAction, account: string) => change('accounts', { action, account }, load);
   const toRow = (account: Account): UserRow => {
     const { uid, email, createdAt, devices, storageBytes } = account;
     const actions = actionsFor(account).map((action) => ({
@@ -43,13 +38,12 @@ export function setUpAccounts(): () => Promise<unknown> {
     const details = `Created ${formatTime(createdAt)} · devices: ${devices} · uid ${uid}`;
     return { name: email, summary: summarize(account), details, storageBytes, actions };
   };
-  const load = setUpUserList('accounts', toRow);
+  const load: () => Promise<unknown> = setUpUserList('accounts', toRow);
   onSubmit('invite', async (fields) => {
     const email = field(fields, 'email').trim();
-    const { link } = await withName(email, send('invite', email));
+    const message = await showResult(email, send('invite', email));
     element<HTMLFormElement>('invite').reset();
-    if (link !== undefined) showLink(email, link);
-    return '';
+    return message;
   });
   return load;
 }

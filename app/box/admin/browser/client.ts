@@ -1,6 +1,7 @@
 /** Calls the admin API. The session is kept in the tab's storage, because other origins could send a cookie along. */
 
 import { UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+import type { ActionResult } from '../api.ts';
 
 const SESSION_KEY = 'admin-session';
 /** Longer than the server's calls to the dbwriter. */
@@ -30,17 +31,24 @@ export async function call<Result>(path: string, body?: object): Promise<Result>
   const session = sessionStorage.getItem(SESSION_KEY);
   const headers = new Headers(session === null ? {} : { authorization: `Bearer ${session}` });
   if (body !== undefined) headers.set('content-type', 'application/json');
+  const advice = body === undefined ? '' : ' Refresh, and check whether your change was made.';
   const response = await fetch(`${document.body.dataset['api']}/${path}`, {
     method: body === undefined ? 'GET' : 'POST',
     headers,
     body: body === undefined ? null : JSON.stringify(body),
     signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {
-    throw new UserFacingError('The server did not respond. Refresh, and check whether your change was made.');
+    throw new UserFacingError(`The server did not respond.${advice}`);
   });
   if (response.ok) return response.json();
   if (response.status === 401) endSession();
   // A proxy's error page is not JSON.
-  const { message = `The server responded with status ${response.status}.` } = await response.json().catch(() => ({}));
-  throw new UserFacingError(message);
+  const { message } = await response.json().catch(() => ({}));
+  throw new UserFacingError(message ?? `The proxy responded with status ${response.status}.${advice}`);
+}
+
+/** Sends an action, and then reloads the lists, because even a failed action may have changed them. */
+export function change(path: string, body: object, reload: () => Promise<unknown>): Promise<ActionResult> {
+  // A failed reload must not hide the action's result.
+  return call<ActionResult>(path, body).finally(() => reload().catch(() => undefined));
 }

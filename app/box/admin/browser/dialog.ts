@@ -18,6 +18,18 @@ export interface DialogUser {
 }
 
 const dialog = element<HTMLDialogElement>('dialog');
+/** Counts the dialog's changes, so that a late result never replaces what the operator has opened since. */
+let changes = 0;
+
+element('close').addEventListener('click', closeDialog);
+dialog.addEventListener('cancel', closeDialog);
+
+export function closeDialog(): void {
+  changes += 1;
+  dialog.close();
+  // It may hold a link that sets a user's password.
+  element('dialog-content').replaceChildren();
+}
 
 export function showActions(user: DialogUser): void {
   const buttons = user.actions.map((action) =>
@@ -26,12 +38,27 @@ export function showActions(user: DialogUser): void {
   show(user.name, create('p', 'hint', user.details), create('div', 'buttons', ...buttons));
 }
 
-export function showLink(name: string, { url, qrCode, expiresAt }: NonNullable<ActionResult['link']>): void {
+/** Shows the result of an action in the dialog, which it opens if necessary. @returns the message for the status line */
+export async function showResult(name: string, action: Promise<ActionResult>): Promise<string> {
+  const changesBefore = changes;
+  const { message, link } = await withName(name, action);
+  if (changes !== changesBefore)
+    return link === undefined ? message : `${name}: the link arrived too late to be shown. Create another.`;
+  if (link === undefined) {
+    show(name);
+    return message;
+  }
+  showLink(name, link);
+  return '';
+}
+
+function showLink(name: string, { url, qrCode, expiresAt }: NonNullable<ActionResult['link']>): void {
   const image = Object.assign(create('img', ''), { id: 'qr-code', src: qrCode, alt: 'QR code of the link' });
   const copyButton = createButton('Copy the link', '', () => void runAction([copyButton], () => copy(url)));
   show(
     name,
     create('p', '', `Give this link only to ${name}. It works once, until ${formatTime(expiresAt)}.`),
+    create('p', 'hint', 'Earlier links still work. “Sign out” revokes them all.'),
     create('p', 'secret', url),
     image,
     create('div', 'buttons', copyButton),
@@ -55,18 +82,11 @@ function ask(user: DialogUser, action: DialogAction): void {
 }
 
 function run({ name }: DialogUser, action: DialogAction): void {
-  void runAction([...dialog.querySelectorAll('button')], async () => {
-    const { message, link } = await withName(name, action.run());
-    if (link === undefined) {
-      show(name);
-      return message;
-    }
-    showLink(name, link);
-    return '';
-  });
+  void runAction([...dialog.querySelectorAll('button')], () => showResult(name, action.run()));
 }
 
 function show(name: string, ...content: readonly HTMLElement[]): void {
+  changes += 1;
   element('status').textContent = '';
   element('dialog-title').textContent = name;
   element('dialog-content').replaceChildren(...content);

@@ -3,13 +3,13 @@
 import { element, field, onPress, onSubmit, runAction } from '../../../services/webhead/pages/browser/form.ts';
 import { setUpAccounts } from './accounts.ts';
 import { call, endSession, hasSession, startSession, whenSessionEnds } from './client.ts';
+import { closeDialog } from './dialog.ts';
 import { copy } from './elements.ts';
 import { backUp, showStatus } from './status.ts';
 import { setUpSyncUsers } from './sync-users.ts';
 
 const VIEWS = ['insecure', 'setup', 'signing-in', 'signed-in'] as const;
 
-const dialog = element<HTMLDialogElement>('dialog');
 const loadUsers = document.body.dataset['localAccounts'] === 'true' ? setUpAccounts() : setUpSyncUsers();
 /** From the setup link. */
 let code = '';
@@ -43,8 +43,8 @@ function start(): void {
 }
 
 onPress('reveal', async () => {
-  showToken((await call<{ token: string }>('token', { code })).token);
-  show('signing-in');
+  const { token } = await call<{ token: string }>('token', { code }).finally(() => show('signing-in'));
+  showToken(token);
   return '';
 });
 onPress('copy-token', () => copy(element('token').textContent ?? ''));
@@ -61,11 +61,8 @@ onPress('sign-out', async () => {
   await call('sign-out', {}).finally(endSession);
   return 'You are signed out.';
 });
-element('close').addEventListener('click', () => dialog.close());
-// The dialog may hold a link that sets a user's password.
-dialog.addEventListener('close', () => element('dialog-content').replaceChildren());
 whenSessionEnds(() => {
-  dialog.close();
+  closeDialog();
   for (const list of document.querySelectorAll('#users, #rejected')) list.replaceChildren();
   show('signing-in');
 });

@@ -21,13 +21,15 @@ export async function showStatus(): Promise<Status> {
 
 /** Resolves when the backup has ended. @returns the message for the status line */
 export async function backUp(): Promise<string> {
-  await call('backups', {});
+  const { previous } = await call<{ previous: string | null }>('backups', {});
   let { backups } = await showStatus();
   while (backups?.isRunning === true) {
     await new Promise((resolve) => setTimeout(resolve, BACKUP_POLL_INTERVAL_MS));
     ({ backups } = await showStatus());
   }
   if (backups?.failure !== undefined) throw new UserFacingError('The backup failed.');
+  // A backup that a shutdown aborts leaves no failure.
+  if ((backups?.last?.name ?? null) === previous) throw new UserFacingError('The backup did not finish.');
   return 'The backup is written and verified.';
 }
 

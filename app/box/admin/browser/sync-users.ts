@@ -1,26 +1,23 @@
 /** The sections for external accounts: the rejected users, and those who are allowed or have synced. */
 
-import { uidOfUser } from '../../../domain/assignments/account-users.ts';
+import { parseAccountUser, uidOfUser } from '../../../domain/assignments/account-users.ts';
 import { element, runAction } from '../../../services/webhead/pages/browser/form.ts';
 import { type ActionResult, type RejectedUser, type SyncUser, USER_ACTIONS, type UserAction } from '../api.ts';
-import { call } from './client.ts';
+import { call, change } from './client.ts';
 import { withName } from './dialog.ts';
 import { create, createButton, formatTime } from './elements.ts';
 import { setUpUserList, type UserRow } from './user-list.ts';
 
 const QUESTIONS: Partial<Record<UserAction, (uid: string) => string>> = {
-  disallow: (uid) => `Disallow ${uid}? Their devices stop syncing within an hour, and their data stays.`,
-  retire: (uid) => `Retire ${uid}? They can never sync here again, and their data is deleted a week later.`,
+  disallow: (uid) =>
+    `Disallow ${uid}, in Firefox and Thunderbird? Unless sign-up is open, their devices stop syncing within an hour. Their data stays.`,
+  retire: (uid) =>
+    `Retire ${uid}, in Firefox and Thunderbird? They can never sync here again, and their data is deleted a week later.`,
 };
 
 /** @returns a function that loads the sections' data */
 export function setUpSyncUsers(): () => Promise<unknown> {
-  const send = async (action: UserAction, uid: string) => {
-    const result = await call<ActionResult>('users', { action, uid });
-    // The change is made, so its result must be shown even if the lists fail to load.
-    await load().catch(() => undefined);
-    return result;
-  };
+  const send = (action: UserAction, uid: string) => change('users', { action, uid }, load);
   const toRow = (syncUser: SyncUser): UserRow => {
     const { user, storageBytes } = syncUser;
     const uid = uidOfUser(user);
@@ -29,8 +26,8 @@ export function setUpSyncUsers(): () => Promise<unknown> {
       question: QUESTIONS[action]?.(uid),
       run: () => send(action, uid),
     }));
-    const summary = summarize(syncUser);
-    return { name: user.replace(/@.*/, ''), summary, details: `${summary} · ${user}`, storageBytes, actions };
+    const summary = [summarize(syncUser), ...describeDataSet(user)].join(' · ');
+    return { name: uid, summary, details: user, storageBytes, actions };
   };
   const loadUsers = setUpUserList('users', toRow);
   const loadRejectedUsers = async () => {
@@ -38,7 +35,7 @@ export function setUpSyncUsers(): () => Promise<unknown> {
     const rows = users.map((user) => createRejectedRow(user, () => send('allow', user.uid)));
     element('rejected').replaceChildren(...(rows.length > 0 ? rows : [create('li', 'hint', 'None since the start.')]));
   };
-  const load = () => Promise.all([loadUsers(), loadRejectedUsers()]);
+  const load = (): Promise<unknown> => Promise.all([loadUsers(), loadRejectedUsers()]);
   return load;
 }
 
@@ -47,14 +44,25 @@ function createRejectedRow({ uid, at, address, userAgent }: RejectedUser, allow:
     void runAction([button], async () => (await withName(uid, allow())).message);
   });
   button.ariaLabel = `${USER_ACTIONS.allow} ${uid}`;
-  const request = create('span', 'hint', `${formatTime(at)} from ${address}`);
-  return create('li', '', create('strong', '', uid), request, create('span', 'hint', userAgent), button);
+  const request = create('span', '', `${formatTime(at)} from ${address}`);
+  // A stranger can choose a user agent that imitates the line above.
+  const claim = create('span', 'hint', 'Unverified user agent: ', create('code', '', userAgent));
+  return create('li', '', create('strong', '', uid), request, claim, button);
 }
 
 function summarize({ state, admitted }: SyncUser): string {
   if (state === 'retired') return 'Retired';
   const access = admitted === null ? 'Access unknown' : admitted ? 'May sync' : 'Not allowed';
   return state === 'never synced' ? `${access} · has not synced yet` : access;
+}
+
+/** An account has a row for each of its data sets, but every action applies to the whole account. */
+function describeDataSet(user: string): readonly string[] {
+  const kept = parseAccountUser(user)?.kept;
+  return [
+    ...(user.includes(':thunderbird') ? ['Thunderbird'] : []),
+    ...(kept === undefined ? [] : [`kept set ${kept}`]),
+  ];
 }
 
 function actionsFor({ state, allowed }: SyncUser): readonly UserAction[] {

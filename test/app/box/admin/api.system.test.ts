@@ -1,7 +1,9 @@
 /** Tests the admin page's API on a real box: who may call it, and what survives a restart, a reset and a restore. */
 
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { request as httpRequest } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../../../app/box/ports.ts';
@@ -130,6 +132,18 @@ describe('with local accounts', () => {
       status: 409,
       body: { message: expect.stringContaining('--backups') },
     });
+  });
+
+  test('a request whose body arrives after a sign-out does nothing', async () => {
+    const other = await signInAsAdmin(box, token);
+    const headers = { authorization: `Bearer ${other.session}`, 'content-type': 'application/json' };
+    const slow = httpRequest(`${box.accountsUrl}/admin/api/accounts`, { method: 'POST', headers });
+    slow.write('{"action":"invite",');
+    await until('the connection', () => slow.socket?.connecting === false);
+    await other.call('status');
+    await other.call('sign-out', {});
+    const [response] = await once(slow.end('"account":"late@example.org"}'), 'response');
+    expect(response.resume().statusCode).toBe(401);
   });
 
   test('a reset ends the sessions at once, and neither a restart nor a restore revives the token', async () => {
