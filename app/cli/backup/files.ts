@@ -18,7 +18,10 @@ const WORK_FOLDER_PATTERN = /^\..+\.[0-9a-f]{8}$/;
 const WORK_LOCK = 'picl-idp-backup';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Runs `step`, then calls `cleanUp`, also after an error or a termination signal. */
+/**
+ * Runs `step`, then calls `cleanUp`, also after an error or a termination signal. If a box has forked this process, the
+ * end of that box counts as a hangup.
+ */
 export async function withCleanup<Value>(cleanUp: () => void, step: () => Promise<Value>): Promise<Value> {
   const onSignal = (signal: (typeof SIGNALS)[number]) => {
     try {
@@ -30,11 +33,16 @@ export async function withCleanup<Value>(cleanUp: () => void, step: () => Promis
   // Use `on` rather than `once`, because a signal can arrive twice: through the process group, and forwarded by npx.
   // The second signal must not interrupt the cleanup.
   for (const signal of SIGNALS) process.on(signal, onSignal);
+  const onDisconnect = () => onSignal('SIGHUP');
+  process.on('disconnect', onDisconnect);
   try {
+    // Without an IPC channel, `connected` is undefined.
+    if (process.connected === false) onDisconnect();
     return await step();
   } finally {
     cleanUp();
     for (const signal of SIGNALS) process.off(signal, onSignal);
+    process.off('disconnect', onDisconnect);
   }
 }
 
