@@ -94,7 +94,7 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     try {
       await options.writeArchive({ dataFolder, file, signal: AbortSignal.any([signal, spaceWatch.signal]) });
       const backup = await publish(file, dated);
-      await deleteExpired();
+      await deleteExpired().catch((err: unknown) => log.error({ err }, 'failed to delete the expired backups'));
       return backup;
     } finally {
       spaceWatch.abort();
