@@ -14,6 +14,7 @@ import { migrateMysql } from '../../storage/mysql/migrate.ts';
 import { MysqlUnsupported } from '../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../storage/sql/migrate.ts';
 import type { Database } from '../../storage/sql/schema.ts';
+import { pendingSqliteMigrations } from '../backups/pending-migrations.ts';
 import type { BoxConfig } from '../config.ts';
 import {
   evidenceOfUse,
@@ -35,7 +36,7 @@ interface StartOptions {
   readonly data: DataFolder;
   readonly keyring: SealingKeyring;
   readonly log: Log;
-  /** Called with the pending migrations, which may be none, unless the database is new. */
+  /** Makes a backup. It is called with MySQL's pending migrations, if that or the Sync records database has any. */
   readonly beforeMigrations?: (steps: readonly string[]) => Promise<void>;
 }
 
@@ -59,9 +60,9 @@ export async function startBoxMysql(options: StartOptions): Promise<StartedMysql
     if (owner === 'none') assertUnused(data, `${url} is empty`);
     if (owner === 'other') throw wrongKeyringError(data.secrets.sealingKeyring, url);
     for (const warning of undecryptableWarnings(data.secrets.sealingKeyring, counts)) log.warn(warning);
-    if (owner === 'this' && config.BOX_BACKUPS !== undefined) {
+    const needsBackup = owner === 'this' && config.BOX_BACKUPS !== undefined;
+    if (needsBackup && [...pending, ...pendingSqliteMigrations(data, config)].length > 0) {
       // The backup connects as this file says, and the URL or login may have changed since the last start.
-      await makePrivate(folder);
       await writeStoreFile(dataFolder, mysql);
       await beforeMigrations?.(pending.map((step) => `MySQL ${step}`));
     }

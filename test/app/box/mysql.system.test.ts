@@ -20,6 +20,7 @@ import { assertMysqlSchema, migrateMysql, pendingMysqlMigrations } from '../../.
 import { STATEMENTS } from '../../../app/storage/mysql/migrations/0001-schema.ts';
 import { accountRow } from '../../../app/storage/sql/account-operations.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
+import { startBox } from '../../support/box.ts';
 import { command, record } from '../../support/cli/backups.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../support/cli/stopped-box.ts';
@@ -183,6 +184,21 @@ test('a first migration stays pending wherever it is interrupted', async () => {
     expect(await pendingMysqlMigrations(first.database)).toContain('0001-schema');
   }
   expect(await start({ url: first.url })).toBe('started');
+});
+
+test('--backups precedes a migration with a backup, and says that it lacks the accounts', async () => {
+  await start();
+  await addUser(1);
+  await run("insert into nodes values (1, 1, 'https://node.example', 10, 1, 100, 0, 0)");
+  await run('update counters set value = 1');
+  await run('alter table accounts drop column sealedSecurity');
+  await run("delete from migrations where name = '0002-security'");
+  const parameters = ['--mysql', connectionFile(), '--backups', join(root, 'backups')];
+  const running = await startBox({ dataFolder: box.folder, parameters });
+  await running.stop({ keepData: true });
+  expect(running.logs()).toMatch(
+    /MySQL 0002-security.*-before-migration.*have no accounts.*migrated the MySQL schema/s,
+  );
 });
 
 test('a release bundle moves the accounts to MySQL and back, and exits with 78 for a rejected login', async () => {
