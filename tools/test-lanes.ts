@@ -50,6 +50,7 @@ export const NOT_QUICK = {
   slow: [
     // These try many generated cases, or fill accounts to their limits.
     'test/e2e/interrupted/embedded.test.ts',
+    'test/app/box/backups/scheduler.test.ts',
     'test/app/services/webhead/fuzz.test.ts',
     'test/app/storage/credentials.test.ts',
     // These synthesize or compare many versions of an environment.

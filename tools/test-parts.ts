@@ -71,6 +71,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
     // The default parts have no time for these. The main flows and the checks against data loss stay in `system`.
     'system-extra': [
       'test/app/box/{external-accounts,health,move,one-url,operators,restored-uids,service-user}.system.test.ts',
+      'test/app/box/backups/**',
       'test/app/cassandra/node/identity/**',
       'test/app/cli/{assertions,assignments}.system.test.ts',
       'test/app/cli/backup/{backup,hosts}.system.test.ts',

@@ -1,0 +1,203 @@
+/** Tests scheduled backups with a controlled clock. The real `backup` command runs in this process. */
+
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { type BackupFolderOptions, openBackupFolder } from '../../../../app/box/backups/backup-folder.ts';
+import { createScheduler, type StartingScheduler } from '../../../../app/box/backups/scheduler.ts';
+import { createLogger } from '../../../../app/platform/log.ts';
+import { ANAS, command, fillRecords, record } from '../../../support/cli/backups.ts';
+import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
+import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+import { until } from '../../../support/until.ts';
+
+jest.setTimeout(120_000);
+
+let root: string;
+let folder: string;
+let box: StoppedBox;
+let time: number;
+let logged: string[];
+let schedulers: StartingScheduler[];
+
+const at = (localTime: string) => new Date(localTime).getTime();
+const files = () => readdirSync(folder).sort();
+
+beforeEach(async () => {
+  root = tempDir(memoryTmpdir());
+  folder = join(root, 'backups');
+  box = await makeStoppedBox(join(root, 'data'));
+  fillRecords(box, 'ana');
+  time = at('2027-03-01T12:00');
+  logged = [];
+  schedulers = [];
+});
+afterEach(() => Promise.all(schedulers.map((scheduler) => scheduler.stop())));
+
+const writeArchive: BackupFolderOptions['writeArchive'] = async ({ dataFolder, file }) => {
+  await command('backup', '--data', dataFolder, file);
+  await command('backup', '--verify', file);
+};
+
+async function start(changes: Partial<BackupFolderOptions> = {}): Promise<StartingScheduler> {
+  const log = createLogger({ service: 'box', write: (line) => logged.push(JSON.parse(line).msg) });
+  const options = { folder, dataFolder: box.folder, retention: { days: 1, weeks: 0 }, writeArchive, log, ...changes };
+  const backups = await openBackupFolder(options);
+  const scheduler = createScheduler({ folder: backups, warnings: [], log, now: () => time, pollIntervalMs: 1 });
+  schedulers.push(scheduler);
+  return scheduler;
+}
+
+/** Sets the clock, and waits for the attempt that is then due. */
+async function reach(scheduler: StartingScheduler, newTime: number): Promise<void> {
+  time = newTime;
+  const hasEnded = () => {
+    const { isRunning, last, failure } = scheduler.status();
+    return !isRunning && (failure?.at ?? last?.madeAt) === time;
+  };
+  await until('a backup', hasEnded, { everyMs: 1, timeoutMs: 20_000 });
+}
+
+async function backUp(scheduler: StartingScheduler, localTime: string): Promise<string> {
+  time = at(localTime);
+  scheduler.backUpNow();
+  await reach(scheduler, time);
+  return scheduler.status().last?.name ?? '';
+}
+
+test('keeps seven daily and four weekly backups over two months, and the oldest can be restored', async () => {
+  const scheduler = await start({ retention: { days: 7, weeks: 4 } });
+  scheduler.startSchedule();
+  await reach(scheduler, time);
+  const dayByName = new Map<string, string>();
+  while (scheduler.status().nextAt < at('2027-05-01T00:00')) {
+    const { nextAt } = scheduler.status();
+    const day = new Date(nextAt).toString().slice(0, 21);
+    box.withRecords((records) => records.write(ANAS, [record('a', `written before ${day}`)]));
+    await reach(scheduler, nextAt);
+    dayByName.set(scheduler.status().last?.name ?? '', day);
+  }
+  expect(dayByName.size).toBe(60);
+  expect(files().map((name) => dayByName.get(name))).toEqual(
+    [
+      ...['Mon Mar 29', 'Mon Apr 05', 'Mon Apr 12', 'Mon Apr 19'],
+      ...['Sat Apr 24', 'Sun Apr 25', 'Mon Apr 26', 'Tue Apr 27', 'Wed Apr 28', 'Thu Apr 29', 'Fri Apr 30'],
+    ].map((day) => `${day} 2027 03:00`),
+  );
+  expect(scheduler.status()).toMatchObject({ count: 11, failure: undefined, isOverdue: false });
+
+  const restored = stoppedBoxAt(join(root, 'restored'));
+  await command('restore', join(folder, files()[0] ?? ''), '--data', restored.folder);
+  const { payload } = restored.withRecords((records) => records.record(ANAS, 'a')) ?? {};
+  expect(payload).toBe('written before Mon Mar 29 2027 03:00');
+});
+
+test('after a restart, a backup is due only if a night has passed or none is left', async () => {
+  const name = await backUp(await start(), '2027-03-01T12:00');
+  time = at('2027-03-02T02:59');
+  expect((await start()).status()).toEqual({
+    folder,
+    isRunning: false,
+    last: { name, madeAt: at('2027-03-01T12:00'), bytes: statSync(join(folder, name)).size },
+    failure: undefined,
+    isOverdue: false,
+    nextAt: at('2027-03-02T03:00'),
+    count: 1,
+    warnings: [],
+  });
+  time = at('2027-03-02T08:00');
+  expect((await start()).status().nextAt).toBe(time);
+  time = at('2027-03-01T13:00');
+  rmSync(join(folder, name));
+  expect((await start()).status()).toMatchObject({ last: undefined, nextAt: time });
+});
+
+test('backups continue when the clock returns from the future', async () => {
+  time = at('2099-01-01T12:00');
+  const scheduler = await start();
+  scheduler.startSchedule();
+  await reach(scheduler, time);
+  await reach(scheduler, at('2027-03-01T12:00'));
+  expect(scheduler.status()).toMatchObject({ nextAt: at('2027-03-02T03:00'), isOverdue: false, count: 2 });
+});
+
+test('requests during a backup start no other', async () => {
+  const scheduler = await start();
+  scheduler.backUpNow();
+  expect(scheduler.status().isRunning).toBe(true);
+  scheduler.backUpNow();
+  await reach(scheduler, time);
+  expect(files()).toHaveLength(1);
+});
+
+test('a failed backup deletes nothing, leaves nothing, and is retried after an hour', async () => {
+  const scheduler = await start();
+  const name = await backUp(scheduler, '2027-03-01T12:00');
+  const keyring = join(box.folder, 'secrets/sealing-keyring.json');
+  renameSync(keyring, join(root, 'keyring'));
+  scheduler.startSchedule();
+  await reach(scheduler, at('2027-03-02T03:00'));
+  expect(scheduler.status()).toMatchObject({
+    failure: { reason: expect.stringContaining('sealing-keyring.json is missing') },
+    isOverdue: false,
+    nextAt: at('2027-03-02T04:00'),
+  });
+  await reach(scheduler, at('2027-03-02T14:01'));
+  expect(scheduler.status().isOverdue).toBe(true);
+  expect(files()).toEqual([name]);
+  expect(logged.slice(1)).toEqual(['a backup failed', 'a backup is overdue', 'a backup failed']);
+
+  renameSync(join(root, 'keyring'), keyring);
+  await reach(scheduler, at('2027-03-02T15:01'));
+  expect(scheduler.status()).toMatchObject({ failure: undefined, isOverdue: false, count: 1 });
+});
+
+test("deletes neither another server's backups nor the operator's files", async () => {
+  const other = await makeStoppedBox(join(root, 'other'));
+  const othersBackup = await backUp(await start({ dataFolder: other.folder }), '2027-03-01T12:00');
+  const scheduler = await start();
+  const replaced = await backUp(scheduler, '2027-03-01T12:00');
+  const foreign = ['.picl-idp-00000000-abcdef', 'picl-idp-2020-01-01T030000Z-00000000.tar.gz', replaced];
+  for (const name of foreign) writeFileSync(join(folder, name), 'not ours');
+  await backUp(scheduler, '2027-03-02T12:00');
+  const newest = await backUp(scheduler, '2027-03-03T12:00');
+  expect(files()).toEqual([othersBackup, ...foreign, newest].sort());
+});
+
+test.each(['{', '{"serverId":"0123abcd","backups":[{"name":"../notes","madeAt":0,"bytes":0}]}'])(
+  'with the damaged record %s, backups continue and nothing is deleted',
+  async (content) => {
+    const first = await backUp(await start(), '2027-03-01T12:00');
+    writeFileSync(join(box.folder, 'scheduled-backups.json'), content);
+    const second = await backUp(await start(), '2027-03-02T12:00');
+    expect(files()).toEqual([first, second]);
+    expect(logged).toContainEqual(expect.stringContaining('scheduled-backups.json is unusable'));
+  },
+);
+
+test('a folder that has disappeared fails the backups but not the start, and is used again once it is back', async () => {
+  await backUp(await start(), '2027-03-01T12:00');
+  renameSync(folder, join(root, 'unmounted'));
+  const scheduler = await start();
+  await backUp(scheduler, '2027-03-02T03:00');
+  expect(scheduler.status().failure?.reason).toBe(
+    `${folder} cannot be used: it does not exist (ENOENT); check the path`,
+  );
+  expect(existsSync(folder)).toBe(false);
+
+  mkdirSync(folder);
+  await backUp(scheduler, '2027-03-02T04:00');
+  expect(logged).toContain(`the earlier backups are no longer in ${folder}: check that its disk is mounted`);
+
+  rmSync(folder, { recursive: true });
+  renameSync(join(root, 'unmounted'), folder);
+  const newest = await backUp(scheduler, '2027-03-02T05:00');
+  expect(files()).toEqual([newest]);
+});
+
+test("a manual backup does not report the server's record as left out", async () => {
+  await backUp(await start(), '2027-03-01T12:00');
+  const { stdout } = await command('backup', '--json', '--data', box.folder, join(root, 'manual.tar.gz'));
+  expect(JSON.parse(stdout).leftOut).toEqual([]);
+});
