@@ -18,8 +18,17 @@ export function measureTreePeak(pid: number): Promise<number> {
   return sumOverTree(pid, 'status', 'VmHWM');
 }
 
+/** Returns the resident memory of a process's descendants in MB: all of it, and without mapped files such as Node's binary. */
+export async function measureDescendants(pid: number): Promise<{ rss: number; anonymous: number }> {
+  const pids = (await descendantProcesses(pid)).map((child) => child.pid);
+  return { rss: await sumOver(pids, 'status', 'VmRSS'), anonymous: await sumOver(pids, 'status', 'RssAnon') };
+}
+
 async function sumOverTree(pid: number, file: string, field: string): Promise<number> {
-  const pids = [pid, ...(await descendantProcesses(pid)).map((child) => child.pid)];
+  return sumOver([pid, ...(await descendantProcesses(pid)).map((child) => child.pid)], file, field);
+}
+
+async function sumOver(pids: readonly number[], file: string, field: string): Promise<number> {
   const sizesKb = await Promise.all(
     pids.map(async (processId) => {
       const text = await readFile(`/proc/${processId}/${file}`, 'utf8').catch(() => '');

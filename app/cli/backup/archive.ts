@@ -23,7 +23,8 @@ import {
 } from './manifest.ts';
 import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
 
-const CHUNK_BYTES = 262_144;
+/** With 256 KiB, a backup needs 20 MB more for chunks that await garbage collection. */
+const CHUNK_BYTES = 65_536;
 /**
  * The gzip settings. A backup is mostly text-encoded ciphertext, which Huffman coding alone shrinks by a quarter.
  * Higher compression levels save no more.

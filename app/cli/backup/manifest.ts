@@ -1,10 +1,8 @@
 /** The backup manifest, which lists each file with its hash, and the limits on a backup's contents. */
 
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
 import { ACCOUNTS_FILE, DATABASES } from '../../box/restore/layout.ts';
 
@@ -30,6 +28,7 @@ const BACKUPS_BYTES_MAX = 16_777_216;
 const FORMAT_VERSION = 2;
 const LOCAL_ACCOUNTS_FORMAT = 1;
 const QUOTED_CHARACTERS_MAX = 100;
+const HASH_BUFFER_BYTES = 262_144;
 
 /** The paths that a backup may contain. They have at most 100 characters, the limit of a tar header. */
 const pathSchema = z
@@ -116,10 +115,16 @@ export function checkManifest({ files }: BackupManifest, hashes: ReadonlyMap<str
   if (!hashes.has(ACCOUNTS_FILE) && !hashes.has(USER_LIST_FILE)) throw new BackupRefused('it has no accounts');
 }
 
-async function hashFile(file: string): Promise<string> {
+/** Reuses one buffer. The chunks of a stream would take up 20 MB before they are collected. */
+async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256');
-  await pipeline(createReadStream(file), hash);
-  return hash.digest('hex');
+  const buffer = Buffer.alloc(HASH_BUFFER_BYTES);
+  await using file = await open(path);
+  for (;;) {
+    const { bytesRead } = await file.read(buffer);
+    if (bytesRead === 0) return hash.digest('hex');
+    hash.update(buffer.subarray(0, bytesRead));
+  }
 }
 
 /** The error of `restore --keep-accounts`. `backups restore` recognizes it in the output of a box on AWS. */

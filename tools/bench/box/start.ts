@@ -20,8 +20,8 @@ interface Box {
 
 interface ReleaseBox extends Box {
   readonly dataFolder: string;
-  /** Starts the stopped box again, at the same URL. */
-  startAgain(): Promise<Box>;
+  /** Starts the stopped box again, at the same URL. @param flags further options */
+  startAgain(flags?: readonly string[]): Promise<Box>;
 }
 
 interface NpmOptions {
@@ -48,7 +48,8 @@ export async function startRelease(bench: Workbench, wrapper: readonly string[] 
   const { port } = await findPorts({ port: 0 });
   const otherPorts = ['--mail-port', '--token-port', '--storage-port'].flatMap((option) => [option, '0']);
   const args = ['--url', `http://127.0.0.1:${port}`, '--port', String(port), ...otherPorts, '--data', dataFolder];
-  const start = () => runUntilReady(bench, [...wrapper, process.execPath, program, 'start', ...args]);
+  const start = (flags: readonly string[] = []) =>
+    runUntilReady(bench, [...wrapper, process.execPath, program, 'start', ...args, ...flags]);
   return { ...(await start()), dataFolder, startAgain: start };
 }
 
