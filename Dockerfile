@@ -16,10 +16,11 @@ RUN node --eval " \
 FROM ${BASE_IMAGE}
 COPY --from=build /release /opt/picl-idp
 RUN ln -s /opt/picl-idp/picl-idp /usr/local/bin/picl-idp \
-  && install -d -o 1000 -g 1000 -m 700 /data
+  && install -d -o 1000 -g 1000 -m 700 /data /backups
 USER 1000:1000
 # Every command's default data folder is ./data.
 WORKDIR /
+# Not /backups: an anonymous volume would hide a forgotten mount, and be lost with the container.
 VOLUME /data
 EXPOSE 9000
 # With agent: false, the request bypasses an outbound proxy even if NODE_USE_ENV_PROXY is set.

@@ -36,3 +36,4 @@ services:
 
 volumes:
   data:
+  backups:

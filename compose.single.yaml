@@ -9,3 +9,4 @@ services:
 
 volumes:
   data:
+  backups:

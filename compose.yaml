@@ -13,8 +13,11 @@ services:
       HTTPS_PROXY:
       HTTP_PROXY:
       NO_PROXY:
+      TZ:
     volumes:
       - data:/data
+      # Used with `--backups /backups` in OPTIONS.
+      - backups:/backups
     read_only: true
     tmpfs:
       - /tmp
@@ -65,4 +68,5 @@ networks:
 
 volumes:
   data:
+  backups:
   certificates:

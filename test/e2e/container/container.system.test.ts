@@ -16,7 +16,7 @@ jest.setTimeout(3_600_000);
 const folder = tempDir();
 /** Caddy's own CA signs the certificate for this name. */
 const DOMAIN = 'sync.localhost';
-/** Mounts what compose.yaml declares. Arguments: the root, the volume, the folder for /mnt, the user and `tmpfs` or not. */
+/** Mounts what compose.yaml declares. Arguments: the root, the volumes' folder, the folder for /mnt, the user and `tmpfs` or not. */
 const RUN_CONTAINER = `ip link set lo up
 sysctl -q net.ipv4.ip_unprivileged_port_start=0
 echo 127.0.0.1 localhost picl-idp ${DOMAIN} accounts.localhost >"$1/etc/hosts"
@@ -25,7 +25,8 @@ mount --bind -o ro "$1" "$1"
 mount -t proc proc "$1/proc"
 [ "$5" != tmpfs ] || mount -t tmpfs -o noexec tmpfs "$1/tmp"
 mount --bind /dev "$1/dev"
-mount --bind "$2" "$1/data"
+mount --bind "$2/data" "$1/data"
+mount --bind "$2/backups" "$1/backups"
 mount --bind -o ro "$3" "$1/mnt"
 exec chroot --userspec="$4" --groups= "$1" env -i PATH=/usr/local/bin:/usr/bin sh /mnt/start.sh`;
 const START_CADDY = 'HOME=/tmp XDG_DATA_HOME=/tmp /mnt/caddy run --config /mnt/Caddyfile 2>/tmp/caddy.log &';
@@ -137,16 +138,18 @@ test.each([
 });
 
 test.each(['compose.yaml', 'compose.proxy.yaml', 'compose.single.yaml'])(
-  '%s mounts the volume `data`, and passes on a private CA and an outbound proxy',
+  '%s mounts both volumes, and passes on a private CA, an outbound proxy and the time zone',
   async (file) => {
     const variables = {
       NODE_EXTRA_CA_CERTS: '/data/ca.pem',
       HTTPS_PROXY: 'http://127.0.0.1:3128',
       HTTP_PROXY: 'http://127.0.0.1:3129',
       NO_PROXY: 'example.org',
+      TZ: 'Europe/Lisbon',
     };
     const config = await composeConfig({ COMPOSE_FILE: file, DOMAIN, ...variables });
     expect(config).toMatch(/- data:\/data|source: data\n +target: \/data/);
+    expect(config).toMatch(/- backups:\/backups|source: backups\n +target: \/backups/);
     for (const [name, value] of Object.entries(variables)) expect(config).toContain(` ${name}: ${value}\n`);
   },
 );
@@ -163,15 +166,15 @@ describe('in the image, which runs as non-root on a read-only root', () => {
     root = await buildah('mount', await buildah('from', '--pull-never', 'localhost/picl-idp'));
   });
 
-  /** Runs a shell script in a container with a new volume, and with `mount` at /mnt. */
+  /** Runs a shell script in a container with new volumes, and with `mount` at /mnt. */
   async function runContainer(script: string, { mount = tempDir(), hasTmpfs = false } = {}): Promise<string> {
-    const volume = join(tempDir(), 'data');
+    const volumes = tempDir();
     // Docker initializes a new volume with the image's folder, including its owner.
-    await run('cp', ['-a', join(root, 'data'), volume]);
+    await run('cp', ['-a', join(root, 'data'), join(root, 'backups'), volumes]);
     chmodSync(mount, 0o755);
     writeFileSync(join(mount, 'start.sh'), script);
     const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child'];
-    const args = [root, volume, mount, config.User, hasTmpfs ? 'tmpfs' : 'none'];
+    const args = [root, volumes, mount, config.User, hasTmpfs ? 'tmpfs' : 'none'];
     return run('unshare', [...namespaces, 'sh', '-euc', RUN_CONTAINER, 'sh', ...args]);
   }
 
@@ -198,6 +201,15 @@ echo "$health"
 picl-idp accounts invite ana@example.org
 kill $! && wait $!`;
     expect(await runContainer(script)).toMatch(/^\{\}\nhttps:\/\/sync\.localhost\/\S+token=/);
+  });
+
+  test("with the guide's .env, a backup appears in its volume without a writable /tmp, and can be restored", async () => {
+    const [, OPTIONS = ''] = /\\nOPTIONS=(.*)\\n' > \.env/.exec(GUIDE) ?? [];
+    const script = `${[...config.Entrypoint, ...(await composeCommand({ DOMAIN, OPTIONS }))].join(' ')} >&2 &
+for attempt in $(seq 120); do [ -z "$(ls /backups)" ] || break; sleep 1; done
+kill $! && wait $!
+picl-idp restore /backups/*.tar.gz >&2 && ls -A /backups`;
+    expect(await runContainer(script)).toMatch(/^picl-idp-[\w-]+\.tar\.gz$/);
   });
 
   test.each([
