@@ -189,6 +189,7 @@ describe('with local accounts', () => {
 });
 
 describe('with external accounts and a path prefix', () => {
+  const backups = tempDir();
   let accounts: AccountsStandIn;
   let box: TestBox;
   let token: string;
@@ -198,7 +199,8 @@ describe('with external accounts and a path prefix', () => {
     const { port } = await findPorts({ port: 0 });
     const ports = ['--port', String(port), '--token-port', '0', '--storage-port', '0'];
     const url = `http://127.0.0.1:${port}/sync`;
-    box = await startBox({ parameters: ['--admin', '--accounts', accounts.url, '--url', url, ...ports] });
+    const parameters = ['--admin', '--backups', backups, '--accounts', accounts.url, '--url', url, ...ports];
+    box = await startBox({ parameters });
     token = await revealToken(box);
     admin = await signInAsAdmin(box, token);
   });
@@ -247,5 +249,17 @@ describe('with external accounts and a path prefix', () => {
     const uids = [...'123456'].map((digit) => digit.repeat(32));
     expect(await Promise.all(uids.map((uid) => act('allow', uid)))).toEqual(Array(6).fill('allowed'));
     for (const uid of uids) expect((await requestToken(uid)).status).toBe(200);
+  });
+
+  test('backs up the allow list too, and serves no backup', async () => {
+    const isIdle = async () => !(await admin.call('status')).body.backups.isRunning;
+    await until('the end of a backup that the start caused', isIdle);
+    await admin.call('backups', {});
+    await until('the backup', isIdle);
+    const archives = readdirSync(backups).filter((name) => name.endsWith('.tar.gz'));
+    const newest = archives.sort().at(-1) ?? '';
+    const tarArguments = ['-xzOf', join(backups, newest), '--wildcards', '*allowed-users.json'];
+    expect(execFileSync('tar', tarArguments, { encoding: 'utf8' })).toContain('6'.repeat(32));
+    expect((await admin.call(`backups/${newest}`)).status).toBe(404);
   });
 });
