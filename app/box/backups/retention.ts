@@ -36,16 +36,17 @@ export function selectExpired<Backup extends DatedBackup>(
   // Either these dates are wrong or today's is. So they are kept, and displace nothing.
   const future = regular.filter((backup) => dayOf(backup) > dayOf(newest));
   const past = regular.filter((backup) => dayOf(backup) <= dayOf(newest));
-  const kept = new Set([newest, ...future, ...selectHistory(past, retention), ...selectBeforeMigrations(backups)]);
+  const kept = new Set([newest, ...future, ...selectRecent(past, retention), ...selectBeforeMigrations(backups)]);
   return backups.filter((backup) => !kept.has(backup));
 }
 
 /** Selects the first backup of each recent day, the first of each week before those, and the newest extra ones. */
-function selectHistory<Backup extends DatedBackup>(backups: readonly Backup[], retention: Retention): Backup[] {
-  const firstOfDays = firstOfEach(backups, dayOf).sort((left, right) => dayOf(left) - dayOf(right));
+function selectRecent<Backup extends DatedBackup>(backups: readonly Backup[], retention: Retention): Backup[] {
+  // The order of writing decides what is recent, because a clock that was behind gave new data old dates.
+  const firstOfDays = firstOfEach(backups, dayOf);
   const [previousDay = 0, latestDay = 0] = firstOfDays.slice(-2).map(dayOf);
   // A gap may be a jump of the clock, so the day after it displaces nothing until another day follows.
-  const isAfterGap = latestDay - previousDay > 1;
+  const isAfterGap = Math.abs(latestDay - previousDay) > 1;
   const daily = lastOf(firstOfDays, retention.days + (isAfterGap ? 1 : 0));
   const olderWeeks = firstOfEach(firstOfDays, weekOf).filter((backup) => !daily.includes(backup));
   const keptDays = new Set(daily.map(dayOf));
@@ -53,10 +54,14 @@ function selectHistory<Backup extends DatedBackup>(backups: readonly Backup[], r
   return [...daily, ...lastOf(olderWeeks, retention.weeks), ...lastOf(extras, EXTRAS_MAX)];
 }
 
-/** Selects the newest backup of each recent schema state, so that a restart loop replaces only its own backups. */
+/**
+ * Selects the first and the newest backup of each recent schema state. Neither a restart loop nor the restore of an
+ * older backup can then replace the last state that the previous release wrote.
+ */
 function selectBeforeMigrations<Backup extends DatedBackup>(backups: readonly Backup[]): Backup[] {
   const newestFirst = backups.filter(({ pendingMigrations }) => pendingMigrations !== undefined).reverse();
-  return firstOfEach(newestFirst, ({ pendingMigrations }) => pendingMigrations).slice(0, MIGRATIONS_MAX);
+  const states = [...Map.groupBy(newestFirst, ({ pendingMigrations }) => pendingMigrations).values()];
+  return states.slice(0, MIGRATIONS_MAX).flatMap((state) => [...state.slice(0, 1), ...state.slice(-1)]);
 }
 
 function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {

@@ -10,10 +10,10 @@ const NIGHTS = [
   ...Array.from({ length: 31 }, (_, index) => `2027-03-${String(index + 1).padStart(2, '0')}T03:00`),
   ...Array.from({ length: 10 }, (_, index) => `2027-04-${String(index + 1).padStart(2, '0')}T03:00`),
 ];
-const HISTORY = [
-  ...['03-08', '03-15', '03-22', '03-29'],
-  ...['04-04', '04-05', '04-06', '04-07', '04-08', '04-09', '04-10'],
-].map((day) => `2027-${day}T03:00`);
+const WEEKS = ['03-08', '03-15', '03-22', '03-29'];
+const DAYS = ['04-04', '04-05', '04-06', '04-07', '04-08', '04-09', '04-10'];
+const HISTORY = [...WEEKS, ...DAYS].map((day) => `2027-${day}T03:00`);
+const inThePast = (name: string) => name.replace('2027', '2021');
 
 /** Writes each backup in turn, and deletes the expired ones. @param names a time, and any pending migrations */
 function keptAfter(names: readonly string[], retention: Retention = DEFAULT): readonly string[] {
@@ -42,7 +42,9 @@ test('keeps the three newest extra backups, which evict no nightly one and expir
   const clicks = minutesOf('2027-04-10T12');
   expect(keptAfter([...NIGHTS, ...clicks])).toEqual([
     ...HISTORY,
-    ...['2027-04-10T12:57', '2027-04-10T12:58', '2027-04-10T12:59'],
+    '2027-04-10T12:57',
+    '2027-04-10T12:58',
+    '2027-04-10T12:59',
   ]);
   expect(keptAfter([...clicks, '2027-04-11T03:00'], { days: 1, weeks: 0 })).toEqual(['2027-04-11T03:00']);
 });
@@ -56,18 +58,22 @@ test('a backup from the future takes no place of a real one', () => {
 });
 
 test('a clock that stays in the past rotates its own backups, and leaves the earlier ones alone', () => {
-  const inThePast = (name: string) => name.replace('2027', '2021');
   expect(keptAfter([...NIGHTS, ...NIGHTS.map(inThePast)])).toEqual([...HISTORY, ...HISTORY.map(inThePast)]);
 });
 
+test('correcting a clock that was behind keeps the backups with the newest data', () => {
+  const kept = keptAfter([...NIGHTS, ...NIGHTS.map(inThePast), '2027-05-21T12:00']);
+  expect(kept).toEqual([...HISTORY.map(inThePast), '2027-05-21T12:00']);
+});
+
 test('a host that runs only now and then keeps a bounded number', () => {
-  const months = Array.from({ length: 30 }, (_, index) => `${2027 + index}-06-01T20:00`);
-  expect(keptAfter(months)).toEqual(months.slice(-12));
+  const years = Array.from({ length: 30 }, (_, index) => `${2027 + index}-06-01T20:00`);
+  expect(keptAfter(years)).toEqual(years.slice(-12));
 });
 
 test('a restart loop before a migration evicts neither the history nor the backup of the untouched schema', () => {
   const loop = ['2027-04-10T11:00 accounts,records', ...minutesOf('2027-04-10T12', ' records')];
-  expect(keptAfter([...NIGHTS, ...loop])).toEqual([...HISTORY, loop[0], '2027-04-10T12:59 records']);
+  expect(keptAfter([...NIGHTS, ...loop])).toEqual([...HISTORY, loop[0], loop[1], '2027-04-10T12:59 records']);
 });
 
 test('the backups before the last three migrations outlive the nightly ones', () => {
