@@ -46,10 +46,11 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
   const workPrefix = `.picl-idp-${history.serverId}-`;
 
   const inspect = async () => {
+    // The list stays empty if the folder is unreadable.
     present = [];
     present = await findPresent(folder, history.backups);
     await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
-    for (const name of await readdir(folder)) if (name.startsWith(workPrefix)) await removeFolder(join(folder, name));
+    await removeWorkFolders(folder, workPrefix);
   };
 
   const publish = async (file: string, { madeAt, pendingMigrations }: DatedBackup) => {
@@ -91,6 +92,8 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     const file = join(workFolder, 'backup.tar.gz');
     const spaceWatch = new AbortController();
     void cancelOnLowSpace(folder, spaceWatch);
+    // The write-ahead logs grow while the backup reads its snapshot.
+    void cancelOnLowSpace(dataFolder, spaceWatch);
     try {
       await options.writeArchive({ dataFolder, file, signal: AbortSignal.any([signal, spaceWatch.signal]) });
       const backup = await publish(file, dated);
@@ -102,6 +105,9 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     }
   };
 
+  // The previous folder may be gone for good.
+  if (history.folder !== undefined && history.folder !== folder)
+    await removeWorkFolders(history.folder, workPrefix).catch(() => undefined);
   if (history.folder === folder) await inspect().catch((err: unknown) => log.error({ err }, `${folder} is unusable`));
   else await createFolder(folder).then(inspect);
   return { path: folder, list: () => present, add };
@@ -129,6 +135,10 @@ function nameOf({ madeAt, pendingMigrations }: DatedBackup): string {
   const time = new Date(madeAt).toISOString().replace(/:|\.\d+/g, '');
   const suffix = pendingMigrations === undefined ? '' : '-before-migration';
   return `picl-idp-${time}-${randomBytes(4).toString('hex')}${suffix}.tar.gz`;
+}
+
+async function removeWorkFolders(folder: string, prefix: string): Promise<void> {
+  for (const name of await readdir(folder)) if (name.startsWith(prefix)) await removeFolder(join(folder, name));
 }
 
 /** Retries, because the child of a killed run may still be writing. */

@@ -36,12 +36,13 @@ async function runBackupCommand(
   { file, signal }: ArchiveRequest,
 ): Promise<void> {
   signal.throwIfAborted();
+  const workFolder = dirname(file);
   let output = '';
   const child = forkRole({
     program,
     parameters: ['backup', ...options, file],
-    // In a container, /tmp is memory.
-    settings: { TMPDIR: dirname(file), SQLITE_TMPDIR: dirname(file) },
+    // In a container, /tmp is memory. BOX_BACKUPS tells the command that the box does not use Cassandra.
+    settings: { TMPDIR: workFolder, SQLITE_TMPDIR: workFolder, BOX_BACKUPS: dirname(workFolder) },
     nodeFlags: NODE_FLAGS,
     output: (stream) =>
       stream.setEncoding('utf8').on('data', (text: string) => {

@@ -177,8 +177,10 @@ async function checkSourceFolder(folder: string): Promise<void> {
   const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));
   const hasCassandra = existsSync(join(folder, 'ring'));
   // A box that has been run with both stores may have a stale SQLite database. If the box is running but has not locked
-  // that database, it is using Cassandra.
-  const usesCassandra = hasCassandra && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
+  // that database, it is using Cassandra. A box with `--backups` never is, and locks the database after its migration.
+  const isRunningWithoutSqlite = () =>
+    !process.env['BOX_BACKUPS'] && isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE);
+  const usesCassandra = hasCassandra && (!hasAccounts || isRunningWithoutSqlite());
   const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
   if (notice !== undefined) throw new Error(notice);
   if (hasAccounts && !usesCassandra) return;

@@ -122,6 +122,8 @@ test('release 107c95a restores a scheduled backup, and starts on the folder that
 
 test('a backup of the old schemas precedes their migration, and the next start makes none', async () => {
   unpack(fileOf(OLD_RELEASE, 'data.tar.gz'), root);
+  // The folder was once tried with Cassandra, which `backup` must not take for its store.
+  mkdirSync(join(dataFolder, 'ring'));
   await start();
   await box.stop({ keepData: true });
   expect(schemaVersions(dataFolder)).not.toEqual([6, 1]);
@@ -134,7 +136,7 @@ test('a backup of the old schemas precedes their migration, and the next start m
   expect(schemaVersions(unpacked)).toEqual([6, 1]);
 });
 
-test('if that backup fails, the box exits with 75 and migrates nothing', async () => {
+test('if the backup before a migration fails, the box exits with 75 and migrates nothing', async () => {
   unpack(fileOf(OLD_RELEASE, 'data.tar.gz'), root);
   mkdirSync(join(dataFolder, 'backups.folder'));
   rmSync(join(dataFolder, 'backups'), { force: true });

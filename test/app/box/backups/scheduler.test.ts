@@ -1,6 +1,6 @@
 /** Tests scheduled backups with a controlled clock. The real `backup` command runs in this process. */
 
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { type BackupFolderOptions, openBackupFolder } from '../../../../app/box/backups/backup-folder.ts';
@@ -79,12 +79,9 @@ test('keeps seven daily and four weekly backups over two months, and the oldest 
     dayByName.set(scheduler.status().last?.name ?? '', day);
   }
   expect(dayByName.size).toBe(60);
-  expect(files().map((name) => dayByName.get(name))).toEqual(
-    [
-      ...['Mon Mar 29', 'Mon Apr 05', 'Mon Apr 12', 'Mon Apr 19'],
-      ...['Sat Apr 24', 'Sun Apr 25', 'Mon Apr 26', 'Tue Apr 27', 'Wed Apr 28', 'Thu Apr 29', 'Fri Apr 30'],
-    ].map((day) => `${day} 2027 03:00`),
-  );
+  const weeks = ['Mon Mar 29', 'Mon Apr 05', 'Mon Apr 12', 'Mon Apr 19'];
+  const days = ['Sat Apr 24', 'Sun Apr 25', 'Mon Apr 26', 'Tue Apr 27', 'Wed Apr 28', 'Thu Apr 29', 'Fri Apr 30'];
+  expect(files().map((name) => dayByName.get(name))).toEqual([...weeks, ...days].map((day) => `${day} 2027 03:00`));
   expect(scheduler.status()).toMatchObject({ count: 11, failure: undefined, isOverdue: false });
 
   const restored = stoppedBoxAt(join(root, 'restored'));
@@ -194,6 +191,14 @@ test('a folder that has disappeared fails the backups but not the start, and is 
   renameSync(join(root, 'unmounted'), folder);
   const newest = await backUp(scheduler, '2027-03-02T05:00');
   expect(files()).toEqual([newest]);
+});
+
+test('a start with another folder removes the work folder that a crash left in the previous one', async () => {
+  const name = await backUp(await start(), '2027-03-01T12:00');
+  const { serverId } = JSON.parse(readFileSync(join(box.folder, 'scheduled-backups.json'), 'utf8'));
+  mkdirSync(join(folder, `.picl-idp-${serverId}-abcdef`));
+  await start({ folder: join(root, 'new') });
+  expect(files()).toEqual([name]);
 });
 
 test("a manual backup does not report the server's record as left out", async () => {
