@@ -34,7 +34,7 @@ export async function accountsGaps(file: string): Promise<readonly string[]> {
 /** The same for the Sync records, whose `user_version` counts the migrations that have run. */
 export function recordsGaps(file: string, migrations: readonly string[]): readonly string[] {
   using database = openSnapshot(file);
-  const version = Number(database.prepare('PRAGMA user_version').get()?.['user_version']);
+  const version = recordsVersion(database);
   if (version > migrations.length) return [];
   using reference = new DatabaseSync(':memory:');
   for (const migration of migrations.slice(0, version)) reference.exec(migration);
@@ -47,7 +47,7 @@ export function assertNoGaps(file: string, gaps: readonly string[]): void {
     throw new DatabaseIncomplete(file, gaps, 'Copy the whole file back, or run `picl-idp restore BACKUP`');
 }
 
-function openSnapshot(file: string): DatabaseSync {
+export function openSnapshot(file: string): DatabaseSync {
   const database = new DatabaseSync(file, { readOnly: true, timeout: BUSY_TIMEOUT_MS });
   database.exec('BEGIN');
   return database;
@@ -55,9 +55,18 @@ function openSnapshot(file: string): DatabaseSync {
 
 function readAccountsSchema(file: string): { applied: readonly string[]; found: SchemaObjects } {
   using database = openSnapshot(file);
+  return { applied: appliedAccountsMigrations(database), found: database.prepare(LIST_OBJECTS).all() };
+}
+
+export function appliedAccountsMigrations(database: DatabaseSync): readonly string[] {
   const hasHistory = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'kysely_migration'").get();
   const history = hasHistory ? database.prepare('SELECT name FROM kysely_migration').all() : [];
-  return { applied: history.map(({ name }) => String(name)), found: database.prepare(LIST_OBJECTS).all() };
+  return history.map(({ name }) => String(name));
+}
+
+/** The number of migrations that have run on the Sync records. */
+export function recordsVersion(database: DatabaseSync): number {
+  return Number(database.prepare('PRAGMA user_version').get()?.['user_version']);
 }
 
 function compare(expected: SchemaObjects, found: SchemaObjects): readonly string[] {

@@ -31,15 +31,19 @@ export interface StorageNode {
   readonly isOpen: boolean;
 }
 
-export interface Backups {
+export interface BackupStatus {
   readonly folder: string;
   readonly isRunning: boolean;
+  /** The newest verified backup. */
   readonly last?: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
+  /** Set if the latest attempt failed. */
   readonly failure?: { readonly at: number; readonly reason: string } | undefined;
   readonly isOverdue: boolean;
   readonly nextAt: number;
+  /** The number of backups that are kept now. */
   readonly count: number;
-  readonly warnings: readonly string[];
+  /** Sentences that say what the backups lack, such as accounts in MySQL. */
+  readonly omissions: readonly string[];
 }
 
 export interface Status {
@@ -50,7 +54,7 @@ export interface Status {
   /** Null if the dbwriter does not respond. */
   readonly nodes: readonly StorageNode[] | null;
   /** Null without `--backups`. */
-  readonly backups: Backups | null;
+  readonly backups: BackupStatus | null;
 }
 
 export interface Account {

@@ -36,7 +36,7 @@ export async function openBackups({ config, release, output }: BackupsContext): 
     writeArchive: (request) => writeVerifiedArchive(join(release, 'picl-idp.js'), request),
     log,
   });
-  return createScheduler({ folder, warnings: listOmissions(config), log, now: Date.now });
+  return createScheduler({ folder, omissions: listOmissions(config), log, now: Date.now });
 }
 
 function leadsInto(path: string, folder: string): boolean {

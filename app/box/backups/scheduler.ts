@@ -4,6 +4,7 @@ import { HOUR_MS } from '../../platform/durations.ts';
 import { explain } from '../../platform/explain.ts';
 import { describeFileError, isFileError } from '../../platform/file-errors.ts';
 import type { Log } from '../../platform/log.ts';
+import type { BackupStatus } from '../admin/api.ts';
 import { DataFolderRefused } from '../data-folder.ts';
 import type { Stoppable } from '../shutdown.ts';
 import type { BackupFolder } from './backup-folder.ts';
@@ -16,21 +17,6 @@ const RETRY_AFTER_MS = HOUR_MS;
 /** A day, plus time for a change of daylight saving time and for the backup itself. */
 const OVERDUE_AFTER_MS = 26 * HOUR_MS;
 const TIMEOUT_MS = 6 * HOUR_MS;
-
-export interface BackupStatus {
-  readonly folder: string;
-  readonly isRunning: boolean;
-  /** The newest verified backup. */
-  readonly last: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
-  /** Set if the latest attempt failed. */
-  readonly failure: { readonly at: number; readonly reason: string } | undefined;
-  readonly isOverdue: boolean;
-  readonly nextAt: number;
-  /** The number of backups that are kept now. */
-  readonly count: number;
-  /** What the backups lack, such as accounts in MySQL. */
-  readonly warnings: readonly string[];
-}
 
 export interface BackupScheduler extends Stoppable {
   status(): BackupStatus;
@@ -51,7 +37,7 @@ export interface StartingScheduler extends BackupScheduler {
 
 interface SchedulerOptions {
   readonly folder: BackupFolder;
-  readonly warnings: readonly string[];
+  readonly omissions: readonly string[];
   readonly log: Log;
   readonly now: () => number;
   /** @default ten seconds */
@@ -59,7 +45,7 @@ interface SchedulerOptions {
 }
 
 export function createScheduler(options: SchedulerOptions): StartingScheduler {
-  const { folder, warnings, log, now, pollIntervalMs = POLL_INTERVAL_MS } = options;
+  const { folder, omissions, log, now, pollIntervalMs = POLL_INTERVAL_MS } = options;
   const startedAt = now();
   const stopping = new AbortController();
   let running: Promise<void> | undefined;
@@ -75,7 +61,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       const { name, bytes } = await folder.add({ madeAt: now(), pendingMigrations }, signal);
       failure = undefined;
       log.info(`wrote and verified the backup ${name} (${bytes} bytes)`);
-      for (const warning of warnings) log.warn(warning);
+      for (const omission of omissions) log.warn(omission);
     } catch (error) {
       if (stopping.signal.aborted) return;
       failure = { at: now(), reason: describeFailure(error) };
@@ -105,7 +91,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       isOverdue: Math.abs(time - (last?.madeAt ?? startedAt)) > OVERDUE_AFTER_MS,
       nextAt: nextAttemptAt(time, { madeAt: last?.madeAt, failedAt: failure?.at }),
       count: backups.length,
-      warnings,
+      omissions,
     };
   };
 

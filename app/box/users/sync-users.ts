@@ -67,9 +67,11 @@ export async function readAccessRules(folder: string): Promise<AccessRules> {
 /** Lists the users who have synced, and then those who are only allowed to. */
 export async function listAllUsers(writer: NodeWriter, rules: AccessRules): Promise<readonly ListedUser[]> {
   const { users } = await writer.listUsers({ service: SYNC_SERVICE });
-  for (let page = users; page.length > 0; users.push(...page))
-    ({ users: page } = await writer.listUsers({ service: SYNC_SERVICE, after: users.at(-1)?.email }));
-  return describeUsers(users, rules);
+  for (;;) {
+    const page = await writer.listUsers({ service: SYNC_SERVICE, after: users.at(-1)?.email });
+    if (page.users.length === 0) return describeUsers(users, rules);
+    users.push(...page.users);
+  }
 }
 
 /** Lists both kinds of users in the order of their names. `next` is null on the last page. */

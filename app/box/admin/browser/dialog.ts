@@ -58,7 +58,7 @@ function showLink(name: string, { url, qrCode, expiresAt }: NonNullable<ActionRe
   show(
     name,
     create('p', '', `Give this link only to ${name}. It works once, until ${formatTime(expiresAt)}.`),
-    create('p', 'hint', 'Earlier links still work. “Sign out” revokes them all.'),
+    create('p', 'hint', 'Earlier links still work. To revoke them all, choose “Manage”, then “Sign out”.'),
     create('p', 'secret', url),
     image,
     create('div', 'buttons', copyButton),

@@ -1,7 +1,7 @@
 /** The status section: health checks, disk, capacity and backups. */
 
 import { element, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
-import type { Backups, HealthCheck, Status, StorageNode } from '../api.ts';
+import type { BackupStatus, HealthCheck, Status, StorageNode } from '../api.ts';
 import { call } from './client.ts';
 import { create, createUsage, formatSize, formatTime } from './elements.ts';
 
@@ -64,11 +64,11 @@ function describeNodes(nodes: readonly StorageNode[] | null): readonly (HTMLElem
   });
 }
 
-function describeBackups(backups: Backups | null): readonly HTMLElement[] {
+function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
   if (backups === null)
     return [create('p', 'warning', 'Off. Start the server with ', create('code', '', '--backups FOLDER'))];
   const { folder, isRunning, last, failure, isOverdue, nextAt, count } = backups;
-  const warnings = [...backups.warnings];
+  const warnings = [...backups.omissions];
   if (isOverdue) warnings.unshift('A backup is overdue.');
   if (failure !== undefined) warnings.unshift(`The backup of ${formatTime(failure.at)} failed: ${failure.reason}`);
   const next = isRunning ? 'One is running now' : `Next: ${formatTime(nextAt)}`;

@@ -33,7 +33,7 @@ export function setUpSyncUsers(): () => Promise<unknown> {
   const loadRejectedUsers = async () => {
     const users = await call<readonly RejectedUser[]>('rejected-users');
     const rows = users.map((user) => createRejectedRow(user, () => send('allow', user.uid)));
-    element('rejected').replaceChildren(...(rows.length > 0 ? rows : [create('li', 'hint', 'None since the start.')]));
+    element('rejected').replaceChildren(...(rows.length > 0 ? rows : [create('li', 'hint', 'None.')]));
   };
   const load = (): Promise<unknown> => Promise.all([loadUsers(), loadRejectedUsers()]);
   return load;

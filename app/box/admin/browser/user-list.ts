@@ -24,7 +24,8 @@ export function setUpUserList<User>(path: string, toRow: (user: User) => UserRow
   let next: string | null = null;
   const load = async ({ search, cursors }: Position): Promise<string> => {
     const query = new URLSearchParams({ search });
-    for (const cursor of cursors.slice(-1)) query.set('after', cursor);
+    const after = cursors.at(-1);
+    if (after !== undefined) query.set('after', after);
     const page = await call<UserPage<User>>(`${path}?${query}`);
     position = { search, cursors };
     next = page.next;

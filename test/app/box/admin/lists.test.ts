@@ -58,8 +58,11 @@ describe('local accounts', () => {
     for (let number = 100; number < 200; number += 1) await writer.operatorInvite({ email: `u${number}@example.org` });
     const measure = async () => {
       const counts = [];
-      for (const query of ['', 'after=u150@example.org', 'search=u199', 'search=nobody'])
-        counts.push(await countQueries(() => app.inject(`/accounts?${query}`)));
+      const lengths = { '': 25, 'after=u150@example.org': 25, 'search=u199': 1, 'search=nobody': 0 };
+      for (const [query, length] of Object.entries(lengths)) {
+        const load = async () => expect((await app.inject(`/accounts?${query}`)).json().users).toHaveLength(length);
+        counts.push(await countQueries(load));
+      }
       return counts;
     };
     const before = await measure();

@@ -44,7 +44,7 @@ async function start(changes: Partial<BackupFolderOptions> = {}): Promise<Starti
   const log = createLogger({ service: 'box', write: (line) => logged.push(JSON.parse(line).msg) });
   const options = { folder, dataFolder: box.folder, retention: { days: 1, weeks: 0 }, writeArchive, log, ...changes };
   const backups = await openBackupFolder(options);
-  const scheduler = createScheduler({ folder: backups, warnings: [], log, now: () => time, pollIntervalMs: 1 });
+  const scheduler = createScheduler({ folder: backups, omissions: [], log, now: () => time, pollIntervalMs: 1 });
   schedulers.push(scheduler);
   return scheduler;
 }
@@ -101,7 +101,7 @@ test('after a restart, a backup is due only if a night has passed or none is lef
     isOverdue: false,
     nextAt: at('2027-03-02T03:00'),
     count: 1,
-    warnings: [],
+    omissions: [],
   });
   time = at('2027-03-02T08:00');
   expect((await start()).status().nextAt).toBe(time);
