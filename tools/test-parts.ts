@@ -35,6 +35,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/releases/store-move.system.test.ts',
       'test/app/storage/mysql/{connections,full-disk}.system.test.ts',
       'test/app/services/syncstorage/instances.system.test.ts',
+      'test/app/services/syncstorage/shared-uploads.system.test.ts',
       'test/app/services/syncstorage/reset.system.test.ts',
       'test/app/services/dbwriter/cleanup.system.test.ts',
       'test/e2e/interrupted/mysql.system.test.ts',

@@ -18,6 +18,11 @@ export interface WriteResult extends QueryResult<never> {
   readonly numSourceRows?: number;
 }
 
+export interface PreparedQuery<Row = unknown> extends CompiledQuery<Row> {
+  /** Whether the server prepares the statement. @default false */
+  readonly isPrepared?: boolean;
+}
+
 export function createDriver(pool: Pool): Driver {
   return {
     init: async () => undefined,
@@ -66,8 +71,9 @@ class PooledConnection implements DatabaseConnection {
     return { rows: [], insertId: BigInt(insertId), numAffectedRows: BigInt(affectedRows), numSourceRows };
   }
 
-  #send(compiled: CompiledQuery, retries: number): ReturnType<Session['query']> {
-    return this.session.query(compiled.sql, compiled.parameters).catch((cause: MysqlError) => {
+  #send(compiled: PreparedQuery, retries: number): ReturnType<Session['query']> {
+    const send = compiled.isPrepared === true ? this.session.execute : this.session.query;
+    return send(compiled.sql, compiled.parameters).catch((cause: MysqlError) => {
       if (cause.errno === ERRNO.deadlock && retries > 0) return this.#send(compiled, retries - 1);
       const commits = this.inTransaction ? compiled === COMMIT : !READ_STATEMENT.test(compiled.sql);
       if (!commits || !cause.isInterrupted) throw cause;

@@ -9,6 +9,8 @@ export const ERRNO = {
   tableAccessDenied: 1142,
   noSuchTable: 1146,
   deadlock: 1213,
+  tooManyPreparedStatements: 1461,
+  lockNowait: 3572,
 } as const;
 
 /** The server or the transaction is read-only. The former writer responds with these after a switchover. */

@@ -2,7 +2,7 @@
 
 import { connect } from 'node:net';
 import type { QueryResult } from 'mysql2';
-import { MysqlError } from './errors.ts';
+import { ERRNO, hasErrno, MysqlError } from './errors.ts';
 import { type MysqlLogin, parseMysqlUrl } from './login.ts';
 import { COLLATION } from './server-check.ts';
 
@@ -15,8 +15,11 @@ export const IS_READ_ONLY = '(@@read_only or @@innodb_read_only)';
 export interface Session {
   /** Runs a statement. mysql2 escapes the parameters and inserts them into its text. @throws MysqlError */
   query(text: string, parameters?: readonly unknown[]): Promise<QueryResult>;
-  /** Runs a statement that the server prepares once per connection. @throws MysqlError */
-  execute(text: string, parameters: readonly string[]): Promise<QueryResult>;
+  /**
+   * Runs a statement that the server prepares once per connection. If the server has reached `max_prepared_stmt_count`,
+   * it is sent as text. @throws MysqlError
+   */
+  execute(text: string, parameters: readonly unknown[]): Promise<QueryResult>;
   isOpen(): boolean;
   close(): void;
 }
@@ -80,7 +83,11 @@ export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }:
   let isClosing = false;
   const session: Session = {
     query: (text, parameters = []) => withDeadline((done) => connection.query(text, parameters as unknown[], done)),
-    execute: (text, parameters) => withDeadline((done) => connection.execute(text, parameters as string[], done)),
+    execute: (text, parameters) =>
+      withDeadline((done) => connection.execute(text, parameters as string[], done)).catch((error: unknown) => {
+        if (!hasErrno(error, ERRNO.tooManyPreparedStatements)) throw error;
+        return session.query(text, parameters);
+      }),
     isOpen: () => !isClosing && !socket.destroyed,
     close: () => {
       // Without the QUIT packet, the server would log an aborted connection.

@@ -57,7 +57,12 @@ export async function applyBatch({ transaction, collection, clock, time }: Write
     growth = growthOf(staged, clock, growth);
     for (const ids of chunksOf(staged, touchedBytes).map(idsOf)) {
       const range = [batch, ids[0] ?? '', ids.at(-1) ?? ''];
-      const upsert = CompiledQuery.raw(upsertSql(source, { expires, clock }), [collection, time, ...range, time]);
+      const upsert = CompiledQuery.raw(upsertSql(source, { time: '?', expires, clock }), [
+        collection,
+        time,
+        ...range,
+        time,
+      ]);
       const { numSourceRows }: WriteResult = await transaction.executeQuery<never>(upsert);
       // Fail rather than lose records: devices never resend an acknowledged one.
       if (numSourceRows !== ids.length)

@@ -1,7 +1,9 @@
 /** What the MySQL store's operations share: statements, the user's lock, and the size of a statement. */
 
 import { CompiledQuery } from 'kysely';
+import type { Log } from '../../../platform/log.ts';
 import type { WorkQueue } from '../../../platform/work-queue.ts';
+import type { PreparedQuery } from '../../../storage/mysql/driver.ts';
 import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
 import { runTransaction } from '../../../storage/sql/unavailable.ts';
@@ -11,17 +13,22 @@ import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../rules.ts';
 /** These two limits keep a statement that copies or deletes records far below its timeout. */
 export const CHUNK_RECORDS = 1000;
 const CHUNK_BYTES = 8_388_608;
-/** More payload than this passes through `largeReads` or `largeWrites`. It is also the size of a page. */
+/** More payload than this passes through `largeReads` or `largeWrites`. */
 export const LARGE_BYTES = 262_144;
 
 const DISK_BYTES = `ifnull(sum(bytes + records * ${RECORD_OVERHEAD_BYTES} + idBytes * ${ID_BYTE_COST}), 0)`;
-export const COLLECTION_BYTES = `(select ${DISK_BYTES} from collections where uid = u.uid)`;
-/** The quota usage of the user `u`. */
-export const STORED_BYTES = `${COLLECTION_BYTES} + (select ${DISK_BYTES} from batches where uid = u.uid)`;
+
+/** The quota usage of the user `u`. @param locking a clause such as `for share` */
+export function storedBytesSql(locking = ''): string {
+  const sumOf = (table: string, index: string) =>
+    `(select ${DISK_BYTES} from ${table} force index (${index}) where uid = u.uid ${locking})`;
+  return `${sumOf('collections', 'primary')} + ${sumOf('batches', 'batchesByUser')}`;
+}
 
 export interface Context {
   readonly connection: SqlConnection;
   readonly quotaBytes: number | undefined;
+  readonly log: Log;
   /** A SQL expression for the current time, in hundredths of a second since the epoch. */
   readonly clock: () => string;
   /**
@@ -40,6 +47,20 @@ export type Parameter = Value | readonly Value[] | readonly (readonly Value[])[]
 /** Skips kysely's query builder, which would allocate several nodes for each of an upload's 600 values. */
 export async function query<Row>(database: Database, text: string, parameters: Parameter[] = []): Promise<Row[]> {
   return (await database.executeQuery<Row>(CompiledQuery.raw(text, parameters))).rows;
+}
+
+/** Like {@link query}, for a {@link prepared} statement. */
+export async function execute<Row>(database: Database, text: string, parameters: Parameter[]): Promise<Row[]> {
+  return (await database.executeQuery<Row>(prepared(text, parameters))).rows;
+}
+
+/**
+ * A statement that the server prepares once per connection. Use it only for frequent texts that embed no value and
+ * have no list. A connection prepares up to 16: six for `info/collections`, six for lists and four for uploads. With
+ * 17, the largest cluster's 1,000 connections would reach `max_prepared_stmt_count`.
+ */
+export function prepared<Row>(text: string, parameters: Parameter[]): PreparedQuery<Row> {
+  return { ...CompiledQuery.raw(text, parameters), isPrepared: true };
 }
 
 /**

@@ -7,7 +7,7 @@ import { createBatchedLookup } from '../../../storage/sql/batching.ts';
 import type { Caller, Precondition, StoredRecord, Target } from '../ports.ts';
 import { OWNED_UIDS_MAX } from '../rules.ts';
 import { ACCESS_COLUMNS, type AccessRow, readOnlyError, readWithAccessCheck } from './access.ts';
-import { type Context, LARGE_BYTES, query, STORED_BYTES } from './database.ts';
+import { type Context, LARGE_BYTES, query, storedBytesSql } from './database.ts';
 
 type Entry = readonly [name: string, value: number];
 
@@ -55,7 +55,7 @@ export function createReader(context: Context) {
   const selectUsage = (uid: number) =>
     query<InfoRow & { storedBytes: number }>(
       database,
-      `select ${INFO_COLUMNS}, c.bytes as value, ${STORED_BYTES} as storedBytes from ${USER_COLLECTIONS} where u.uid = ?`,
+      `select ${INFO_COLUMNS}, c.bytes as value, ${storedBytesSql()} as storedBytes from ${USER_COLLECTIONS} where u.uid = ?`,
       [uid],
     );
   const readUsageAsOperator = (uid: number) =>

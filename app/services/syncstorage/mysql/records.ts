@@ -3,7 +3,7 @@
 import type { Database } from '../../../storage/sql/schema.ts';
 import type { RecordChange } from '../ports.ts';
 import { type BatchSize, extraIdBytes } from '../rules.ts';
-import { chunksOf, idsOf, query } from './database.ts';
+import { chunksOf, execute, idsOf, query } from './database.ts';
 
 export const NO_GROWTH: BatchSize = { records: 0, bytes: 0, idBytes: 0 };
 
@@ -33,34 +33,76 @@ export interface Write {
   readonly time: number;
 }
 
+export interface RecordsWrite extends Pick<Write, 'collection' | 'time'> {
+  readonly changes: readonly RecordChange[];
+}
+
+export interface FinishedWrite extends Pick<Write, 'collection' | 'time'> {
+  readonly growth: BatchSize;
+}
+
 /**
  * Builds the upsert of records. Omitted fields keep their values unless the record has expired, and a change of only the
  * ttl keeps `modified`. `expires` is assigned last, because MySQL's assignments see the earlier ones.
- * Its last parameter is the write's timestamp.
  * @param source yields the inserted columns from a table named `sent`
+ * @param time the write's timestamp
  * @param expires the new expiry time
  */
-export function upsertSql(source: string, { expires, clock }: { expires: string; clock: number }): string {
+export function upsertSql(
+  source: string,
+  { time, expires, clock }: { time: string; expires: string; clock: number },
+): string {
   const isLive = `(records.expires is null or records.expires > ${clock})`;
   const merge = (field: string, sent = `sent.${field}`) =>
     `records.${field} = coalesce(${sent}, if(${isLive}, records.${field}, null))`;
   return `insert into records (collection, id, modified, sortindex, expires, payload) ${source} on duplicate key update
-    records.modified = if(sent.payload is null and sent.sortindex is null and ${isLive}, records.modified, ?),
+    records.modified = if(sent.payload is null and sent.sortindex is null and ${isLive}, records.modified, ${time}),
     ${merge('payload')}, ${merge('sortindex')}, ${merge('expires', expires)}`;
 }
 
 /** @returns the collection's growth */
 export async function writeRecords(write: Write, changes: readonly (RecordChange & Replacement)[]): Promise<BatchSize> {
   const { transaction, collection, clock, time } = write;
-  const upsert = upsertSql('values ? as sent', { expires: 'sent.expires', clock });
-  for (const chunk of chunksOf(changes, touchedBytes)) {
-    const rows = chunk.map(({ id, sortindex = null, ttl, payload = null }) => {
+  for (const chunk of chunksOf(changes, touchedBytes))
+    await upsertRecords(transaction, clock, [{ collection, time, changes: chunk }]);
+  return growthOf(changes, clock);
+}
+
+/** Stores the changes of several collections with one statement. */
+export async function upsertRecords(
+  transaction: Database,
+  clock: number,
+  writes: readonly RecordsWrite[],
+): Promise<void> {
+  const rows = writes.flatMap(({ collection, time, changes }) =>
+    changes.map(({ id, sortindex = null, ttl, payload = null }) => {
       const expires = ttl === undefined ? null : clock + ttl * 100;
       return [collection, id, time, sortindex, expires, payload];
-    });
-    await query(transaction, upsert, [rows, time]);
-  }
-  return growthOf(changes, clock);
+    }),
+  );
+  const upsert = upsertSql('values ? as sent', { time: 'sent.modified', expires: 'sent.expires', clock });
+  await query(transaction, upsert, [rows]);
+}
+
+/** Updates the timestamps and sizes of collections that each belong to another user. */
+export async function finishWrites(transaction: Database, writes: readonly FinishedWrite[]): Promise<void> {
+  const rows = writes.map(({ collection, time, growth }) => [
+    collection,
+    time,
+    growth.records,
+    growth.bytes,
+    growth.idBytes,
+  ]);
+  await execute(
+    transaction,
+    `update json_table(?, '$[*]' columns (number bigint path '$[0]', time bigint path '$[1]',
+         records bigint path '$[2]', bytes bigint path '$[3]', idBytes bigint path '$[4]')) sent
+       straight_join collections c force index (number) on c.number = sent.number
+       straight_join users u force index (primary) on u.uid = c.uid
+     set u.modified = sent.time, c.modified = sent.time, c.records = c.records + sent.records,
+       c.bytes = c.bytes + sent.bytes, c.idBytes = c.idBytes + sent.idBytes`,
+    [JSON.stringify(rows)],
+  );
 }
 
 /** @returns the collection's growth, which is negative */

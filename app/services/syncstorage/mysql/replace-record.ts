@@ -1,13 +1,13 @@
 /**
  * Replaces one stored record with two statements and no explicit transaction: a read, and an update that applies only
- * if the user's row is still as it was read. Firefox uploads its tabs this way, which is half of its requests.
+ * if the user's row is still as it was read. This is the fastest way to store a tab upload that has no other upload to
+ * share a transaction with.
  */
 
-import { CompiledQuery } from 'kysely';
 import type { Target, Upload, UploadResult } from '../ports.ts';
 import { areUploadsRevoked, bytesOnDisk, checkToken, sizeOfChanges } from '../rules.ts';
 import { ACCESS_COLUMNS, type AccessRow } from './access.ts';
-import { COLLECTION_BYTES, type Context, LARGE_BYTES, query } from './database.ts';
+import { type Context, execute, LARGE_BYTES, prepared, storedBytesSql } from './database.ts';
 
 interface StateRow extends AccessRow {
   readonly clock: number;
@@ -16,7 +16,7 @@ interface StateRow extends AccessRow {
   readonly collectionModified: number;
   readonly recordModified: number;
   readonly recordBytes: number;
-  /** The quota usage, without open batches. */
+  /** The quota usage. */
   readonly storedBytes: number;
 }
 
@@ -25,7 +25,7 @@ const TABLES = `users u straight_join collections c on c.uid = u.uid and c.name 
   straight_join records r on r.collection = c.number and r.id = ?`;
 
 /**
- * @returns undefined if nothing was written, and the upload needs the user's lock
+ * @returns undefined if nothing was written, and the upload needs a transaction
  * @throws StorageRefused
  */
 export async function tryReplaceRecord(
@@ -40,10 +40,10 @@ export async function tryReplaceRecord(
   const added = sizeOfChanges(changes);
   if (added.bytes > LARGE_BYTES) return undefined;
   const { id, payload, sortindex = null, ttl } = change;
-  const [state] = await query<StateRow>(
+  const [state] = await execute<StateRow>(
     connection.database,
     `select ${ACCESS_COLUMNS}, ${context.clock()} as clock, u.modified as userModified, u.revokedAt,
-       c.modified as collectionModified, r.modified as recordModified, r.bytes as recordBytes, ${COLLECTION_BYTES} as storedBytes
+       c.modified as collectionModified, r.modified as recordModified, r.bytes as recordBytes, ${storedBytesSql()} as storedBytes
      from ${TABLES} where u.uid = ? and (r.expires is null or r.expires > ${context.clock()})
        and not exists (select 1 from deletedCollections where uid = u.uid)`,
     [target.collection, id, target.uid],
@@ -57,18 +57,15 @@ export async function tryReplaceRecord(
 
   const time = Math.max(state.clock, state.userModified + 1);
   const expires = ttl === undefined ? null : state.clock + ttl * 100;
+  const newValues = [time, time, added.bytes - state.recordBytes, time, payload, sortindex, expires];
   // Every other write changes the user's row, with two exceptions. Opening a batch uses quota, so the update requires
   // that no batch exists. Cleaning only frees quota and deletes records, and a deleted record fails the join.
-  const update = CompiledQuery.raw(
+  const update = prepared(
     `update ${TABLES} left join batches b on b.uid = u.uid
      set u.modified = ?, c.modified = ?, c.bytes = c.bytes + ?, r.modified = ?, r.payload = ?,
        r.sortindex = ifnull(?, r.sortindex), r.expires = ifnull(?, r.expires)
      where u.uid = ? and u.modified = ? and u.revokedAt = ? and u.revokedBefore = ? and b.id is null`,
-    [
-      ...[target.collection, id],
-      ...[time, time, added.bytes - state.recordBytes, time, payload, sortindex, expires],
-      ...[target.uid, state.userModified, state.revokedAt, state.revokedBefore],
-    ],
+    [target.collection, id, ...newValues, target.uid, state.userModified, state.revokedAt, state.revokedBefore],
   );
   const { numAffectedRows } = await connection.database.executeQuery(update);
   return numAffectedRows === 0n ? undefined : { modified: time };

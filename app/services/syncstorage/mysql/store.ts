@@ -56,7 +56,7 @@ export async function openMysqlRecords(options: MysqlOptions): Promise<RecordSto
   };
 }
 
-async function connect({ settings, quotaBytes, now }: MysqlOptions) {
+async function connect({ settings, quotaBytes, log, now }: MysqlOptions) {
   const pool = await openServicePool(settings, { readOnly: false, checkSession: assertWriter });
   const connection = openMysql(pool);
   await assertRecordsDatabase(connection.database).catch((error: unknown) => {
@@ -71,6 +71,7 @@ async function connect({ settings, quotaBytes, now }: MysqlOptions) {
   const context: Context = {
     connection,
     quotaBytes,
+    log,
     clock: () => String(now?.() ?? DATABASE_CLOCK),
     largeReads: createWorkQueue(queueLimits),
     largeWrites: createWorkQueue(queueLimits),

@@ -3,7 +3,7 @@
 import type { Database } from '../../../storage/sql/schema.ts';
 import type { Target } from '../ports.ts';
 import { areUploadsRevoked, BATCH_LIFETIME, type BatchSize, checkToken, type UidAccess } from '../rules.ts';
-import { type Context, query, STORED_BYTES } from './database.ts';
+import { type Context, query, storedBytesSql } from './database.ts';
 import type { SizedRecord } from './records.ts';
 
 interface RecordState extends SizedRecord {
@@ -58,7 +58,7 @@ export async function readWriteState(
   const [row] = await query<StateRow>(
     transaction,
     `select ${clock()} as clock, u.modified as userModified, u.owner, u.revokedBefore, u.revokedAt,
-       c.number as collection, ifnull(c.modified, 0) as collectionModified, ${STORED_BYTES} as storedBytes,
+       c.number as collection, ifnull(c.modified, 0) as collectionModified, ${storedBytesSql()} as storedBytes,
        (select count(*) from collections where uid = u.uid) as collectionCount,
        (select count(*) from batches where uid = u.uid) as batchCount,
        exists (select 1 from deletedCollections where uid = u.uid) as hasDeletedCollections,

@@ -1,4 +1,4 @@
-/** Writes to MySQL. An upload under the lock takes six round trips: begin, lock, read the state, records, sizes, commit. */
+/** Writes to MySQL. An upload with its own transaction takes six round trips: begin, lock, read the state, records, sizes, commit. */
 
 import { randomInt } from 'node:crypto';
 import { sql } from 'kysely';
@@ -11,8 +11,9 @@ import { type BatchSize, bytesOnDisk, checkQuota, checkUpload, newBatchId, sizeO
 import { applyBatch, growBatch, measureReplaced, type StagedChange, stageRecords } from './batches.ts';
 import { reclaim } from './cleaner.ts';
 import { type Context, idsOf, LARGE_BYTES, query, withUserLock } from './database.ts';
-import { deleteRecords, type Replacement, type Write, writeRecords } from './records.ts';
+import { deleteRecords, finishWrites, type Replacement, type Write, writeRecords } from './records.ts';
 import { tryReplaceRecord } from './replace-record.ts';
+import { createSharedUploads } from './shared-uploads.ts';
 import { readWriteState, type WriteState } from './write-state.ts';
 
 export function createWriter(context: Context) {
@@ -26,9 +27,7 @@ export function createWriter(context: Context) {
       return time;
     });
   return {
-    upload: async (target: Target, upload: Upload) =>
-      (await tryReplaceRecord(context, target, upload)) ??
-      withUserLock(context, target, (transaction) => storeUpload(context, { transaction, target, upload })),
+    upload: createUploader(context),
     delete: (target: Target, { ids, recordId, check }: Deletion) =>
       withUserLock(context, target, async (transaction) => {
         const state = await readWriteState(context, transaction, { target, ids, recordId });
@@ -59,6 +58,25 @@ export function createWriter(context: Context) {
         ]);
       }),
   };
+}
+
+/** Tries the cheaper ways to store an upload first. Each of them either stores all of it, or nothing. */
+function createUploader(context: Context): (target: Target, upload: Upload) => Promise<UploadResult> {
+  const tryShared = createSharedUploads(context);
+  let cheapUploadsInFlight = 0;
+  const tryCheaply = async (target: Target, upload: Upload) => {
+    cheapUploadsInFlight += 1;
+    try {
+      const isAlone = cheapUploadsInFlight === 1;
+      const replaced = isAlone ? await tryReplaceRecord(context, target, upload) : undefined;
+      return replaced ?? (await tryShared(target, upload));
+    } finally {
+      cheapUploadsInFlight -= 1;
+    }
+  };
+  return async (target, upload) =>
+    (await tryCheaply(target, upload)) ??
+    withUserLock(context, target, (transaction) => storeUpload(context, { transaction, target, upload }));
 }
 
 /** Creates the test write of the health check, which uploads a batch and deletes it in one committed transaction. */
@@ -159,13 +177,8 @@ async function createCollection(transaction: Database, { uid, collection }: Targ
   return Number((await insert.execute(transaction)).insertId);
 }
 
-async function finishWrite({ transaction, collection, time }: Write, growth: BatchSize): Promise<void> {
-  await query(
-    transaction,
-    `update collections c join users u on u.uid = c.uid set u.modified = ?, c.modified = ?,
-       records = records + ?, bytes = bytes + ?, idBytes = idBytes + ? where c.number = ?`,
-    [time, time, growth.records, growth.bytes, growth.idBytes, collection],
-  );
+function finishWrite({ transaction, collection, time }: Write, growth: BatchSize): Promise<void> {
+  return finishWrites(transaction, [{ collection, time, growth }]);
 }
 
 /** Leaves the records to the cleaner. A null name deletes all of the user's collections. */

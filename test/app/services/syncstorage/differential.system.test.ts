@@ -96,19 +96,20 @@ function largeBatch(collection: string): Step {
   return { collection, waitMs: 10, action: { batch } };
 }
 
-test('SQLite and MySQL agree on responses, records and usage', async () => {
-  await using cleanup = new AsyncDisposableStack();
+async function openStores(cleanup: AsyncDisposableStack) {
   const sqlite = cleanup.adopt(openStorageService(), ({ close }) => close());
   const { clock } = sqlite;
-  const now = () => Math.floor(clock.ms / 10);
-  const store = await openMysqlRecords({
-    settings: settings(),
-    address: NODE,
-    quotaBytes: undefined,
-    log: SILENT,
-    now,
-  });
-  const mysql = cleanup.adopt(serveStore(store, clock, {}), ({ close }) => close());
+  const options = { settings: settings(), address: NODE, quotaBytes: undefined, log: SILENT };
+  const openInstance = async () => {
+    const store = await openMysqlRecords({ ...options, now: () => Math.floor(clock.ms / 10) });
+    return cleanup.adopt(serveStore(store, clock, {}), ({ close }) => close());
+  };
+  return { sqlite, clock, mysql: await openInstance(), secondMysql: await openInstance() };
+}
+
+test('SQLite and MySQL agree on responses, records and usage', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { sqlite, mysql, clock } = await openStores(cleanup);
   let uid = 0;
   const compare = async (steps: readonly Step[]) => {
     uid += 1;
@@ -122,4 +123,24 @@ test('SQLite and MySQL agree on responses, records and usage', async () => {
   await fc.assert(fc.asyncProperty(steps, compare), { seed: SEED, numRuns: 30, endOnFailure: true });
   const between = fc.sample(step, { seed: SEED, numRuns: 10 }).filter(({ action }) => !('list' in action));
   await compare([largeBatch('tabs'), ...between, largeBatch('tabs')]);
+});
+
+test('they also agree when eight users send their requests at once, each to either of two instances', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { sqlite, mysql, secondMysql, clock } = await openStores(cleanup);
+  const upload = fc.record({
+    collection: fc.constant('tabs'),
+    waitMs: fc.constant(1000),
+    action: fc.record({ post: records }),
+  });
+  const request = fc.record({ next: fc.oneof(upload, upload, step), isOnSecond: fc.boolean() });
+  const rounds = fc.sample(fc.array(request, { minLength: 8, maxLength: 8 }), { seed: SEED, numRuns: 25 });
+  for (const round of rounds) {
+    clock.ms += round[0]?.next.waitMs ?? 0;
+    const onMysql = round.map(({ next, isOnSecond }, user) =>
+      observe((isOnSecond ? secondMysql : mysql).user(100 + user), next),
+    );
+    const received = await Promise.all(onMysql);
+    expect(received).toEqual(await Promise.all(round.map(({ next }, user) => observe(sqlite.user(100 + user), next))));
+  }
 });

@@ -121,7 +121,7 @@ test('a commit that is killed after copying its records stays invisible, and the
       const killed = fast
         .user(5)(...commit)
         .catch(() => 'killed');
-      const blocked = "select 1 from information_schema.processlist where info like 'update collections c%'";
+      const blocked = "select 1 from information_schema.processlist where info like 'update json_table%'";
       await until('the last statement', async () => (await sql(blocked)).length > 0);
       expect((await send('GET', '/storage/tabs')).json).toEqual(['old']);
       await fast.kill();

@@ -36,8 +36,14 @@ export interface StorageProcess {
   stop(): Promise<number | null>;
 }
 
-/** @param environment further variables. The store is SQLite unless they name a MySQL database. */
-export async function startStorageProcess(environment: NodeJS.ProcessEnv = {}): Promise<StorageProcess> {
+/**
+ * @param environment further variables. The store is SQLite unless they name a MySQL database.
+ * @param program a release's `syncstorage.js`. Defaults to the current sources.
+ */
+export async function startStorageProcess(
+  environment: NodeJS.ProcessEnv = {},
+  program = PROGRAM,
+): Promise<StorageProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-syncstorage-'));
   const secret: SigningSecret = {
     metricsKey: SECRET,
@@ -57,7 +63,7 @@ export async function startStorageProcess(environment: NodeJS.ProcessEnv = {}): 
   let child: ChildProcess;
   let url = '';
   const start = async () => {
-    child = forkService(PROGRAM, settings);
+    child = forkService(program, settings);
     url = `http://127.0.0.1:${await reportedPort(child, 'http')}`;
   };
   await start();
