@@ -80,6 +80,8 @@ export interface Page {
   readonly records: readonly StoredRecord[];
   /** Where the next page starts. Undefined when the selection is known to have no more records. */
   readonly next: Position | undefined;
+  /** True if the store has seen a record after this page. */
+  readonly isFollowed?: boolean | undefined;
 }
 
 export interface Upload {

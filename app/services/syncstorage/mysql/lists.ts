@@ -1,16 +1,26 @@
-/** Reads a page of a collection's records by keyset pagination. Page and timestamp come from the same statement. */
+/**
+ * Reads a page of a collection's records by keyset pagination. One range scan returns the records, the collection's
+ * timestamp and the caller's access. Only large payloads need a second statement.
+ */
 
 import { IS_READ_ONLY } from '../../../storage/mysql/session.ts';
-import type { Page, PageOptions, Position, Precondition, Selection, StoredRecord, Target } from '../ports.ts';
+import type { Page, PageOptions, Position, Precondition, Selection, Target } from '../ports.ts';
 import { isPastEnd } from '../rules.ts';
 import { type AccessRow, readWithAccessCheck } from './access.ts';
-import { type Context, LARGE_BYTES, type Parameter, query } from './database.ts';
+import { type Context, execute, idsOf, LARGE_BYTES, type Parameter, query } from './database.ts';
 
 /** Maximum index entries scanned per page, matching or not. A filter could otherwise skip millions. */
 const PAGE_ENTRIES = 1000;
 /** The minimum entries per scan, so that a small limit does not pass expired records one round trip at a time. */
 const ENTRIES_MIN = 100;
-const SHORT_LIST_ENTRIES = 32;
+/**
+ * Only a page with a single record has more payload. JSON can make it six times as long, which still fits into one
+ * user's memory limit.
+ */
+const PAGE_BYTES = 900_000;
+/** A scan of a large collection loads payloads up to this size, and so at most 2 MB. Nearly all of Firefox's are smaller. */
+const SMALL_PAYLOAD_BYTES = 2048;
+const ANY_PAYLOAD_BYTES = 2 ** 31;
 const SORTS = {
   newest: { column: 'r.modified', index: 'recordsByTime', direction: 'desc', comparison: '<' },
   oldest: { column: 'r.modified', index: 'recordsByTime', direction: 'asc', comparison: '>' },
@@ -22,124 +32,111 @@ interface PageRequest extends PageOptions {
   readonly selection: Selection;
   /** The number of index entries to scan. */
   readonly entriesMax: number;
-  /** Whether each payload gets an equal share of the page, and larger ones are not loaded. */
-  readonly isShort: boolean;
+  /** Larger payloads are not loaded, unless the whole collection is small. */
+  readonly payloadBytesMax: number;
 }
 
 interface Summary extends AccessRow {
+  /** The collection's number, or null if it does not exist. */
+  readonly collection: number | null;
   readonly collectionModified: number | null;
-  /** The payload size of each entry, or 0 if it does not match. Null if they cannot exceed a page. */
-  readonly sizes: readonly number[] | null;
 }
 
-/** An index entry, or the one row that has only a summary. */
-interface Row {
-  readonly summary: Summary | null;
+interface Entry {
   readonly id: string;
   /** The sort value. */
   readonly value: number;
   /** Null if the record is expired, or outside the requested time range. */
   readonly modified: number | null;
-  readonly sortindex: number | null;
-  readonly payload: string | null;
+  /** The size of the payload, or 0 if only ids were requested. */
+  readonly bytes: number;
+  sortindex: number | null;
+  /** Null if it was not loaded, or if the record has none. */
+  payload: Buffer | null;
 }
 
 interface Scan extends Summary {
-  /** Empty if `sizes` exceed a page. */
-  readonly entries: Row[];
-  /** Whether no entries follow. */
-  readonly isLast: boolean;
+  readonly entries: readonly Entry[];
+}
+
+interface EntryPage extends Summary, Omit<Page, 'records'> {
+  /** Only those that match. */
+  readonly entries: readonly Entry[];
 }
 
 export function createPageReader(context: Context) {
+  const read = async (request: PageRequest) => {
+    const [scan] = await readWithAccessCheck(context, request.target, () => scanIndex(context, request));
+    return cutPage(scan, request);
+  };
   return async (target: Target, selection: Selection, options: PageOptions, check?: Precondition): Promise<Page> => {
-    const entriesMax = Math.min(PAGE_ENTRIES, Math.max(ENTRIES_MIN, options.limit));
-    const request = { target, selection, ...options, entriesMax, isShort: false };
-    const mayBeShort = options.withPayloads && selection.after === undefined;
-    const shortList = mayBeShort ? await readShortList(context, request) : undefined;
-    const scan = shortList ?? (await readFittingPage(context, request));
-    check?.(scan.collectionModified ?? 0);
-    return toPage(scan, request);
+    // The extra entry shows whether a record follows the page.
+    const entriesMax = Math.min(PAGE_ENTRIES, Math.max(ENTRIES_MIN, options.limit)) + 1;
+    const request = { target, selection, ...options, entriesMax, payloadBytesMax: SMALL_PAYLOAD_BYTES };
+    let page = await read(request);
+    // After a concurrent write, only a page of one record is sure to be both small enough and from one snapshot.
+    if (!(await loadLargePayloads(context, page)))
+      page = await context.largeReads.run(() =>
+        read({ ...request, entriesMax: 1, payloadBytesMax: ANY_PAYLOAD_BYTES }),
+      );
+    check?.(page.collectionModified ?? 0);
+    const records = page.entries.map(({ id, modified, sortindex, payload }) => ({
+      id,
+      modified: modified ?? 0,
+      sortindex,
+      payload: payload?.toString() ?? '',
+    }));
+    return { records, next: page.next, isFollowed: page.isFollowed };
   };
 }
 
-/** Most lists are a few small records, which need no sum of sizes. @returns undefined for any other list */
-async function readShortList(context: Context, request: PageRequest): Promise<Scan | undefined> {
-  const scan = await read(context, { ...request, entriesMax: SHORT_LIST_ENTRIES, isShort: true });
-  const isLoaded = scan.entries.every(({ modified, payload }) => modified === null || payload !== null);
-  return isLoaded && scan.isLast ? scan : undefined;
-}
-
-async function readFittingPage(context: Context, request: PageRequest): Promise<Scan> {
-  const readEntries = (entriesMax: number) => read(context, { ...request, entriesMax });
-  let scan = await readEntries(request.entriesMax);
-  // Each attempt scans fewer entries than the last. A third is needed only if the records have grown meanwhile.
-  for (let fitting = countFitting(scan); fitting !== undefined; fitting = countFitting(scan))
-    scan = await (fitting > 1 ? readEntries(fitting) : context.largeReads.run(() => readEntries(1)));
-  return scan;
-}
-
-/** @returns how many of the scanned entries fit in a page, or undefined if all do */
-function countFitting({ sizes }: Scan): number | undefined {
-  let bytes = 0;
-  for (const [index, size] of sizes?.entries() ?? []) {
-    bytes += size;
-    if (bytes > LARGE_BYTES) return index;
-  }
-  return undefined;
-}
-
-async function read(context: Context, request: PageRequest): Promise<Scan> {
-  return (await readWithAccessCheck(context, request.target, () => scanIndex(context, request)))[0];
-}
-
-/**
- * Sums the payload sizes in a covering index, and loads the records if they fit in a page or only one is scanned. A
- * window function could cut the page in the same statement, but its temporary tables cost more than a second statement.
- * @returns nothing if the user has no row
- */
+/** @returns nothing if the user has no row */
 async function scanIndex({ connection, clock }: Context, request: PageRequest): Promise<Scan[]> {
-  const { target, selection, entriesMax, withPayloads, isShort } = request;
+  const { target, selection, entriesMax, payloadBytesMax, withPayloads } = request;
   const { ids, order, newer = -1, older = Number.MAX_SAFE_INTEGER } = selection;
   const { column, index, direction } = SORTS[order];
-  const range = rangeOf(selection);
-  const tables = `collections c straight_join records r force index (${ids === undefined ? index : 'primary'})`;
-  const where = `where c.uid = ? and c.name = ? and r.collection = c.number ${range.text}`;
-  const whereParameters = [target.uid, target.collection, ...range.parameters];
-  const orderAndLimit = `order by ${column} ${direction}, r.id ${direction} limit ${entriesMax}`;
-  const matches = `(r.expires is null or r.expires > ${clock()}) and r.modified > ${newer} and r.modified < ${older}`;
-  const smallCollection = `c.bytes <= ${LARGE_BYTES}`;
-
-  const mustSumSizes = withPayloads && !isShort && entriesMax > 1;
-  const sizeRows = `(select if(${matches}, r.bytes, 0) as bytes from ${tables} ${where} ${orderAndLimit}) sizes`;
-  const sizes = mustSumSizes ? `if(${smallCollection}, null, (select json_arrayagg(bytes) from ${sizeRows}))` : 'null';
-  const fitsPage = mustSumSizes
-    ? `and (${smallCollection} or (select sum(bytes) from ${sizeRows}) <= ${LARGE_BYTES})`
-    : '';
-  const sizeParameters = mustSumSizes ? whereParameters : [];
-
-  // InnoDB reads every selected column of a row that it visits, so payloads come from a second look-up.
-  const fitsShare = isShort ? `and (${smallCollection} or r.bytes <= ${LARGE_BYTES / entriesMax})` : '';
-  const loaded = `left join records p force index (primary)
-    on p.collection = c.number and p.id = if(${matches} ${fitsShare}, r.id, null)`;
-  const payloadColumns = "p.sortindex, if(p.id is null, null, ifnull(convert(p.payload using utf8mb4), ''))";
-  const rows = await query<Row>(
+  const range = rangeOf(selection, [newer, older]);
+  const matches = `(r.expires is null or r.expires > ${clock()}) and r.modified > ? and r.modified < ?`;
+  // InnoDB reads every selected column of a row that it visits, even a payload of megabytes. The scan therefore stays
+  // within the index, and looks up only the payloads that it returns.
+  const payloads = `left join records p force index (primary) on p.collection = c.number
+    and p.id = if(${matches} and (r.bytes <= ? or c.bytes <= ${LARGE_BYTES}), r.id, null)`;
+  // The other kinds of list are rare, and each length of `ids` would be another prepared statement.
+  const send = withPayloads && ids === undefined ? execute : query;
+  const rows = await send<Entry & { readonly summary: Summary | null }>(
     connection.database,
     `select json_object('owner', u.owner, 'revokedBefore', u.revokedBefore, 'isReadOnly', ${IS_READ_ONLY} + 0,
-         'collectionModified', c.modified, 'sizes', ${sizes}) as summary,
-       null as id, null as value, null as modified, null as sortindex, null as payload
+         'collection', c.number, 'collectionModified', c.modified) as summary,
+       null as id, null as value, null as modified, null as bytes, null as sortindex, null as payload
      from users u left join collections c on c.uid = u.uid and c.name = ? where u.uid = ?
-     union all (select null, r.id, ${column}, if(${matches}, r.modified, null), ${withPayloads ? payloadColumns : 'null, null'}
-     from ${tables} ${withPayloads ? loaded : ''} ${where} ${fitsPage} ${orderAndLimit})`,
-    [...sizeParameters, target.collection, target.uid, ...whereParameters, ...sizeParameters],
+     union all (select null, r.id, ${column}, if(${matches}, r.modified, null),
+       ${withPayloads ? 'r.bytes, p.sortindex, p.payload' : '0, null, null'}
+     from collections c straight_join records r force index (${ids === undefined ? index : 'primary'})
+       ${withPayloads ? payloads : ''}
+     where c.name = ? and c.uid = ? and r.collection = c.number ${range.text}
+     order by ${column} ${direction}, r.id ${direction} limit ?)`,
+    [
+      target.collection,
+      target.uid,
+      newer,
+      older,
+      ...(withPayloads ? [newer, older, payloadBytesMax] : []),
+      target.collection,
+      target.uid,
+      ...range.parameters,
+      entriesMax,
+    ],
   );
   const summary = rows.find((row) => row.summary !== null)?.summary;
-  const found = rows.filter((row) => row.summary === null);
-  return summary ? [{ ...summary, entries: found, isLast: found.length < entriesMax }] : [];
+  const entries = rows.filter((row) => row.summary === null);
+  // SQL promises no order for a union. Ids are ASCII, so JavaScript orders them as MySQL does.
+  const sign = direction === 'asc' ? 1 : -1;
+  entries.sort((a, b) => sign * (a.value - b.value || (a.id < b.id ? -1 : 1)));
+  return summary ? [{ ...summary, entries }] : [];
 }
 
 /** Returns the conditions that the index can seek to. */
-function rangeOf({ ids, order, newer, older, after }: Selection): { text: string; parameters: Parameter[] } {
+function rangeOf({ ids, order, after }: Selection, times: readonly [newer: number, older: number]) {
   const { column, comparison } = SORTS[order];
   const range = { text: '', parameters: [] as Parameter[] };
   const add = (condition: string, ...parameters: Parameter[]) => {
@@ -147,26 +144,50 @@ function rangeOf({ ids, order, newer, older, after }: Selection): { text: string
     range.parameters.push(...parameters);
   };
   if (ids !== undefined) add('r.id in (?)', ids);
-  if (order !== 'index' && newer !== undefined) add('r.modified > ?', newer);
-  if (order !== 'index' && older !== undefined) add('r.modified < ?', older);
+  if (order !== 'index') add('r.modified > ? and r.modified < ?', ...times);
   // MySQL does not seek to a row comparison.
   if (after !== undefined)
     add(`(${column} ${comparison} ? or (${column} = ? and r.id ${comparison} ?))`, after[0], ...after);
   return range;
 }
 
-function toPage({ entries, isLast }: Scan, { selection, limit }: PageRequest): Page {
-  const sign = selection.order === 'oldest' ? 1 : -1;
-  // SQL promises no order for a union. Ids are ASCII, so JavaScript orders them as MySQL does.
-  entries.sort((a, b) => sign * (a.value - b.value || (a.id < b.id ? -1 : 1)));
-  const records: StoredRecord[] = [];
-  let next: Position | undefined;
-  for (const entry of entries) {
-    if (isPastEnd(entry, selection)) return { records, next: undefined };
-    next = [entry.value, entry.id];
-    const { id, modified, sortindex, payload } = entry;
-    if (modified !== null) records.push({ id, modified, sortindex, payload: payload ?? '' });
-    if (records.length === limit) return { records, next };
+/** Takes the matching entries up to the request's limit and the size of a page. */
+function cutPage(scan: Scan, { selection, limit, entriesMax }: PageRequest): EntryPage {
+  const entries: Entry[] = [];
+  let passed: Entry | undefined;
+  let bytes = 0;
+  const pageUntil = (last: Entry | undefined, isFollowed = false): EntryPage => {
+    const next: Position | undefined = last && [last.value, last.id];
+    return { ...scan, entries, next, isFollowed };
+  };
+  for (const entry of scan.entries) {
+    if (isPastEnd(entry, selection)) return pageUntil(entries.length === limit ? entries.at(-1) : undefined);
+    passed = entry;
+    if (entry.modified === null) continue;
+    bytes += entry.bytes;
+    if (entries.length === limit || (bytes > PAGE_BYTES && entries.length > 0)) return pageUntil(entries.at(-1), true);
+    entries.push(entry);
   }
-  return { records, next: isLast ? undefined : next };
+  if (entries.length === limit) return pageUntil(entries.at(-1));
+  return pageUntil(scan.entries.length < entriesMax ? undefined : passed);
+}
+
+/** Loads the page's payloads if the scan has left one out. @returns false if one of them has changed since */
+async function loadLargePayloads({ connection, largeReads }: Context, page: EntryPage): Promise<boolean> {
+  const missing = page.entries.filter(({ bytes }) => bytes > 0);
+  if (missing.every(({ payload }) => payload !== null)) return true;
+  // Admission control does not count a page that waits for its statement, so the page must not hold payloads.
+  for (const entry of missing) entry.payload = null;
+  const select = () =>
+    query<Pick<Entry, 'id' | 'sortindex' | 'payload'>>(
+      connection.database,
+      // A record that was written after the scan may have grown.
+      'select id, sortindex, payload from records force index (primary) where collection = ? and id in (?) and modified <= ?',
+      [page.collection, idsOf(missing), page.collectionModified],
+    );
+  const isLarge = missing.reduce((sum, { bytes }) => sum + bytes, 0) > LARGE_BYTES;
+  const rows = await (isLarge ? largeReads.run(select) : select());
+  const rowsById = new Map(rows.map((row) => [row.id, row]));
+  for (const entry of missing) Object.assign(entry, rowsById.get(entry.id));
+  return rows.length === missing.length;
 }

@@ -28,6 +28,7 @@ export class Listing {
   #selection: Selection;
   #after: Position | undefined;
   #isChecked = false;
+  #isFollowed = false;
 
   constructor(options: ListingOptions) {
     const { selection, limit = Number.MAX_SAFE_INTEGER } = options.query;
@@ -66,6 +67,7 @@ export class Listing {
 
   /** @returns the position of the last record within the limit, or undefined if no records follow it */
   *findNextOffset(): Task<Position | undefined> {
+    if (this.isDone && this.#isFollowed) return this.#after;
     const until = this.isDone ? this.#after : yield* this.#seek(this.#after, this.#limit - this.count);
     if (until === undefined || (yield* this.#seek(until, 1)) === undefined) return undefined;
     // Stop at the offset sent in the header, even if records expire or change during streaming. Otherwise the client's
@@ -77,10 +79,12 @@ export class Listing {
   *#nextPage(): Task<string> {
     const { isFull } = this.#options.query;
     const { between, afterEach, close } = FORMATS[this.#options.type];
-    const { records, next } = yield* this.#read(this.#after, { limit: this.#limit - this.count, withPayloads: isFull });
+    const options = { limit: this.#limit - this.count, withPayloads: isFull };
+    const { records, next, isFollowed = false } = yield* this.#read(this.#after, options);
     const texts = records.map((record) => (isFull ? serializeRecord(record) : JSON.stringify(record.id)) + afterEach);
     const prefix = this.count > 0 && records.length > 0 ? between : '';
     this.#after = next;
+    this.#isFollowed = isFollowed;
     this.count += records.length;
     this.isDone = next === undefined || this.count === this.#limit;
     return prefix + texts.join(between) + (this.isDone ? close : '');

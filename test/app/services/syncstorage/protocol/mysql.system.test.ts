@@ -142,12 +142,12 @@ test('requests take few statements, and do not scan a large collection', async (
     info: 1,
     record: 1,
     ids: 1,
-    pages: [2, 2, 2],
+    pages: [1, 1, 1],
     upload: 6,
     replacement: 2,
     staging: 6,
     poll: 1,
-    longPoll: 2,
+    longPoll: 1,
     deletion: 6,
   });
 });
@@ -206,6 +206,66 @@ test('a list reads no payload that it does not return, and few statements pass i
   expect(await increaseOf('Questions', 'sort=oldest&limit=51')).toBeLessThan(12);
 });
 
+test('a download of ordinary records takes one statement for each page and its offset, and large ones one more', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open(), ({ close }) => close()).user(1);
+  for (let request = 0; request < 21; request += 1) {
+    const sizeOf = (index: number) => (request === 15 && index < 3 ? 50_000 : 700);
+    const body = Array.from({ length: 100 }, (_, index) => ({
+      id: `r${request}-${index}`,
+      payload: 'x'.repeat(sizeOf(index)),
+    }));
+    await send('POST', '/storage/history', { body });
+  }
+  const questions = async () => Number((await sql("show global status like 'Questions'"))[0]?.['Value']);
+  const pages = [];
+  for (let offset: unknown = ''; offset !== undefined; ) {
+    const before = await questions();
+    const { headers, json } = await send(
+      'GET',
+      `/storage/history?full=1&sort=oldest&limit=1000${offset && `&offset=${offset}`}`,
+    );
+    const bytes = (json as { payload: string }[]).reduce((sum, { payload }) => sum + payload.length, 0);
+    pages.push({ statements: (await questions()) - before - 1, bytes });
+    offset = headers['x-weave-next-offset'];
+  }
+  expect(pages).toEqual([
+    { statements: 1, bytes: 700_000 },
+    { statements: 2, bytes: 847_900 },
+    { statements: 1, bytes: 70_000 },
+  ]);
+});
+
+test('a page of records that JSON escapes to six times their size can be listed', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open(), ({ close }) => close()).user(1);
+  const payload = '\u0001'.repeat(1048);
+  for (let request = 0; request < 10; request += 1) {
+    const body = Array.from({ length: 100 }, (_, index) => ({ id: `r${request}-${index}`, payload }));
+    await send('POST', '/storage/history', { body });
+  }
+  expect((await send('GET', '/storage/history?full=1')).json).toHaveLength(1000);
+});
+
+test('a list whose large record is replaced between its two statements shows the new one, with its timestamp', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open(), ({ close }) => close()).user(1);
+  const other = cleanup.adopt(serveStore(await openStore(), clock, {}), ({ close }) => close()).user(1);
+  await send('PUT', '/storage/tabs/a', { body: { payload: 'o'.repeat(300_000) } });
+  const { executeQuery } = Kysely.prototype;
+  const replace = jest.spyOn(Kysely.prototype, 'executeQuery').mockImplementation(async function (
+    this: unknown,
+    query,
+  ) {
+    if ((query as { sql: string }).sql.startsWith('select id, sortindex, payload'))
+      await other('PUT', '/storage/tabs/a', { body: { payload: 'n'.repeat(400_000) } });
+    return executeQuery.call(this, query as never);
+  });
+  const { json, headers } = await send('GET', '/storage/tabs?full=1').finally(() => replace.mockRestore());
+  expect(json).toEqual([{ id: 'a', modified: 1_700_000_000.01, payload: 'n'.repeat(400_000) }]);
+  expect(headers['x-last-modified']).toBe('1700000000.01');
+});
+
 test('a former writer answers no read, and works again once it is the writer', async () => {
   await using cleanup = new AsyncDisposableStack();
   const service = cleanup.adopt(await open(), ({ close }) => close());
@@ -213,13 +273,15 @@ test('a former writer answers no read, and works again once it is the writer', a
   const paths = [
     '/storage/crypto/keys',
     '/storage/meta',
+    '/storage/meta?full=1',
     '/info/collections',
     '/info/collection_counts',
     '/info/quota',
   ];
   for (const uid of [1, 2])
     for (const path of paths) {
-      expect((await service.user(1)('GET', '/storage/meta/global')).status).toBe(200);
+      // This also prepares the list's statement while the server is writable.
+      expect((await service.user(1)('GET', '/storage/meta?full=1')).status).toBe(200);
       await sql('set global super_read_only = on');
       const { status } = await service
         .user(uid)('GET', path)
