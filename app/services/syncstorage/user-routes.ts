@@ -4,6 +4,7 @@
  */
 
 import type { IncomingMessage } from 'node:http';
+import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { type Connections, STALLED_MS } from '../../platform/connection-limit.ts';
 import { rootAndPrefix } from '../../platform/path-prefix.ts';
@@ -196,16 +197,17 @@ function trackResponseBytes(
   payload: unknown,
   done: (error: Error | null, payload?: unknown) => void,
 ): void {
-  if (typeof payload === 'object' && payload !== null) {
+  if (payload instanceof Readable) {
     done(null, payload);
     return;
   }
-  const text = typeof payload === 'string' ? payload : '';
+  const isLongText = typeof payload === 'string' && payload.length > TEXT_CHARACTERS_MAX;
+  const body = isLongText ? Buffer.from(payload) : (payload as string | Buffer | undefined);
   try {
-    user?.slot?.waitForClient(Buffer.byteLength(text));
+    user?.slot?.waitForClient(Buffer.byteLength(body ?? ''));
   } catch (error) {
     done(error as Error);
     return;
   }
-  done(null, text.length > TEXT_CHARACTERS_MAX ? Buffer.from(text) : payload);
+  done(null, body);
 }

@@ -39,23 +39,23 @@ export class Listing {
   }
 
   /** Checks the precondition, and returns the start of the response. */
-  *first(): Task<string> {
+  *first(): Task<Buffer> {
     const { query, type } = this.#options;
     const { open, close } = FORMATS[type];
     if (query.skip > 0) this.#after = yield* this.#seek(undefined, query.skip);
     const isEmpty = query.limit === 0 || (query.skip > 0 && this.#after === undefined);
-    if (!isEmpty) return open + (yield* this.#nextPage());
+    if (!isEmpty) return yield* this.#nextPage(open);
     if (!this.#isChecked) yield* this.#read(undefined, { limit: 1, withPayloads: false });
     this.#after = undefined;
     this.isDone = true;
-    return open + close;
+    return Buffer.from(open + close);
   }
 
   /** Returns the next part of the response, which is empty only at the end. */
-  *next(): Task<string> {
+  *next(): Task<Buffer> {
     for (;;) {
-      const text = yield* this.#nextPage();
-      if (text !== '' || this.isDone) return text;
+      const bytes = yield* this.#nextPage('');
+      if (bytes.length > 0 || this.isDone) return bytes;
       yield;
     }
   }
@@ -76,18 +76,23 @@ export class Listing {
     return until;
   }
 
-  *#nextPage(): Task<string> {
+  *#nextPage(start: string): Task<Buffer> {
     const { isFull } = this.#options.query;
     const { between, afterEach, close } = FORMATS[this.#options.type];
     const options = { limit: this.#limit - this.count, withPayloads: isFull };
     const { records, next, isFollowed = false } = yield* this.#read(this.#after, options);
-    const texts = records.map((record) => (isFull ? serializeRecord(record) : JSON.stringify(record.id)) + afterEach);
-    const prefix = this.count > 0 && records.length > 0 ? between : '';
+    const texts = [start];
+    for (const record of records) {
+      const text = isFull ? serializeRecord(record) : JSON.stringify(record.id);
+      texts.push(this.count > 0 ? between : '', text, afterEach);
+      this.count += 1;
+    }
     this.#after = next;
     this.#isFollowed = isFollowed;
-    this.count += records.length;
     this.isDone = next === undefined || this.count === this.#limit;
-    return prefix + texts.join(between) + (this.isDone ? close : '');
+    if (this.isDone) texts.push(close);
+    // Every further concatenation would copy the whole page.
+    return Buffer.from(texts.join(''));
   }
 
   /** @returns the position of the last of `count` records after `start`, or undefined if there are fewer */

@@ -33,7 +33,11 @@ export function readingRoutes({ store: { users }, report }: RouteOptions): UserR
       }
       reply.header(LAST_MODIFIED, formatSyncTime(list.lastModified)).type(type);
       // Send the count only for a single page. No client reads it, so counting a longer list is not worth the delay.
-      if (list.isDone) return void reply.header('x-weave-records', list.count).send(first);
+      if (list.isDone) {
+        // Fastify adds the character set only to strings.
+        if (type === 'application/json') reply.type(`${type}; charset=utf-8`);
+        return void reply.header('x-weave-records', list.count).send(first);
+      }
       const stream = streamList(list, { first, user }).on('error', (error) => {
         // If the headers have not been sent yet, Fastify sends the error response.
         if (!reply.raw.headersSent || user.slot.isReleased()) return;
@@ -45,10 +49,9 @@ export function readingRoutes({ store: { users }, report }: RouteOptions): UserR
 }
 
 /** Streams the list with backpressure, so that a response buffers only one page however slow the client is. */
-function streamList(list: Listing, start: { first: string; readonly user: UserRequest }): Readable {
+function streamList(list: Listing, start: { first: Buffer; readonly user: UserRequest }): Readable {
   const { slot, enqueue } = start.user;
-  const push = (text: string) => {
-    const bytes = Buffer.from(text);
+  const push = (bytes: Buffer) => {
     slot.waitForClient(bytes.length);
     if (bytes.length > 0) stream.push(bytes);
     if (list.isDone) stream.push(null);
@@ -59,8 +62,9 @@ function streamList(list: Listing, start: { first: string; readonly user: UserRe
       slot.waitForClient(0);
       slot.markProcessing();
       const { first } = start;
-      start.first = '';
-      (first === '' ? enqueue(() => list.next()) : Promise.resolve(first))
+      start.first = Buffer.alloc(0);
+      // The first page can be empty too, and a read that pushes nothing would stall the stream.
+      (first.length === 0 ? enqueue(() => list.next()) : Promise.resolve(first))
         .then(push)
         .catch((error) => stream.destroy(error));
     },
