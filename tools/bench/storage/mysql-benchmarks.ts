@@ -1,5 +1,6 @@
 /** Benchmarks of the Sync storage service on MySQL: against the plain driver, and with ten times the users. */
 
+import { createLogger } from '../../../app/platform/log.ts';
 import { createWorkQueue } from '../../../app/platform/work-queue.ts';
 import type { Context } from '../../../app/services/syncstorage/mysql/database.ts';
 import { createReader } from '../../../app/services/syncstorage/mysql/reader.ts';
@@ -151,5 +152,7 @@ function createRecorder(pool: Pool): { context: Context; statements: SqlStatemen
   const connection = openMysql({ ...pool, use: (work) => pool.use((session) => work(recording(session))) });
   const queue = createWorkQueue({ runningMax: 1, waitingMax: 0, maxWaitMs: 0 });
   const clock = () => String(toSyncTime(Date.now()));
-  return { statements, context: { connection, clock, quotaBytes: undefined, largeReads: queue, largeWrites: queue } };
+  const log = createLogger({ service: 'syncstorage', write: console.error });
+  const context = { connection, clock, log, quotaBytes: undefined, largeReads: queue, largeWrites: queue };
+  return { statements, context };
 }

@@ -24,6 +24,8 @@ export interface Workload {
   readonly ready: readonly PresignedRequest[];
   /** The duration of one measurement. @default SAMPLE_MS */
   readonly sampleMs?: number;
+  /** @default CONNECTIONS */
+  readonly connections?: number;
 }
 
 export const userIds = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
@@ -66,7 +68,7 @@ export async function compareWorkload(
 /** @returns responses per second */
 export async function measureRate(
   bench: Workbench,
-  { url, method, ready: signedRequests, sampleMs = SAMPLE_MS }: Workload,
+  { url, method, ready: signedRequests, sampleMs = SAMPLE_MS, connections = CONNECTIONS }: Workload,
   meter?: CpuMeter,
 ): Promise<number> {
   const generator = bench.shared(startGenerator);
@@ -76,7 +78,7 @@ export async function measureRate(
     ready: signedRequests,
     path: '',
     signers: [],
-    connections: CONNECTIONS,
+    connections,
     ms: bench.ms(sampleMs),
   };
   return checkedRate(await (meter === undefined ? generator.run(load) : meter.during(() => generator.run(load))));

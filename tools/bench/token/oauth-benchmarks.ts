@@ -4,7 +4,7 @@ import { createPrivateKey } from 'node:crypto';
 import { readSecret } from '../../../app/platform/secrets.ts';
 import type { Benchmark, BenchResult } from '../benchmark.ts';
 import type { PresignedRequest } from '../generator.ts';
-import { readPeerSettings } from '../storage/peer-benchmarks.ts';
+import { readPeerSettings } from '../storage/peer-setup.ts';
 import { compareWorkload, measureRate } from '../storage/workloads.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, startGenerator, startMinimalTokenServer } from '../workers.ts';
