@@ -64,5 +64,8 @@ function serviceSettings({ MYSQL_URL, MYSQL_ROLE_SECRET }: MysqlSettings) {
     SYNCSTORAGE_SQLITE_FILE: undefined,
     SYNCSTORAGE_MYSQL_URL: MYSQL_URL,
     SYNCSTORAGE_MYSQL_ROLE_SECRET: MYSQL_ROLE_SECRET,
+    // As in picl-idp-syncstorage.service.
+    MALLOC_MMAP_THRESHOLD_: '2097152',
+    MALLOC_TRIM_THRESHOLD_: '4194304',
   };
 }
