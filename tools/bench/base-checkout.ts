@@ -1,7 +1,8 @@
 /** The checkout of an earlier release, with which some benchmarks compare the working tree. */
 
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 
 const VARIABLE = 'BENCH_BASE_CHECKOUT';
 
@@ -13,4 +14,11 @@ export function readBaseCheckout(): string {
   const checkout = process.env[VARIABLE] ?? '';
   if (existsSync(join(checkout, 'node_modules'))) return checkout;
   throw new Error(`${VARIABLE}: got "${checkout}", allowed: a checkout in which npm ci has run`);
+}
+
+/** Builds a checkout's release with its own build script, which may differ from ours. @returns the release directory */
+export function buildCheckout(checkout: string): string {
+  const output = execFileSync('npm', ['run', '--silent', 'release'], { cwd: checkout, encoding: 'utf8' });
+  const [folder = ''] = output.split('\n');
+  return resolve(checkout, folder);
 }

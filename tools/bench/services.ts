@@ -11,6 +11,7 @@ import { forkRole } from '../../app/box/role-process.ts';
 import { type MysqlAccess, planBox, type Role } from '../../app/box/roles.ts';
 import { buildRelease } from '../../cli/release/build.ts';
 import { waitWhile } from '../waiting.ts';
+import { buildCheckout } from './base-checkout.ts';
 import { COMPILE_CACHE, type ManagedProcess, manageProcess, pinToCore } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -77,10 +78,10 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     syncstorage: roles.includes('syncstorage') ? 0 : undefined,
   });
   await ensureStorageNodeSecret(dataFolder, resolveStorageNode(config, ports.syncstorage));
-  const release = buildRelease({
-    root: options.checkout ?? ROOT,
-    releases: join(options.checkout ?? ROOT, 'dist'),
-  }).folder;
+  const release =
+    options.checkout === undefined
+      ? buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder
+      : buildCheckout(options.checkout);
   const plan = planBox(config, { ports, data: dataFolder, release, ring, mysql: options.mysql });
   // The services' temporary files are deleted with the benchmark's directory.
   const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE };
