@@ -37,13 +37,14 @@ export const LOG_RETENTION_MONTHS = 12;
 
 /** CPU time in ms, from "Sizes" in docs/aws/topology.md. */
 export const CPU_MS = { request: 1.3, passwordHash: 185, signature: 1.4, command: 4 };
-/** CPU time in ms of a Sync request on MySQL, from the benchmark `mysql.storage.today`. */
-export const SYNC_CPU_MS = { service: { read: 0.29, write: 0.83 }, database: { read: 0.34, write: 1.44 } };
+/** CPU time in ms of a Sync request on MySQL under load, from the benchmark `mysql.storage.today`. */
+export const SYNC_CPU_MS = { service: { read: 0.29, write: 0.48 }, database: { read: 0.25, write: 0.62 } };
 /** How long a request occupies the one thread of a box's Sync storage, from "Users on one box" in docs/benchmarks.md. */
 export const BOX_STORAGE_THREAD_MS = 1.65;
 /**
  * The uploads per second that one Sync database is trusted with: half of the 41,000 write statements that Aurora's paper
- * of 2017 reports for 1 TB, at three such statements for each upload.
+ * of 2017 reports for 1 TB, at three such statements for each upload. Uploads that share statements still change three
+ * rows each.
  */
 export const SYNC_UPLOADS_PER_SECOND_MAX = 6800;
 /** The redo log of an upload (measured on MySQL), by which Aurora's continuous backup grows. */

@@ -301,9 +301,9 @@ describe('a number of users', () => {
     }));
 
   test('pays for the instances that Auto Scaling adds at the peak', () => {
-    // Five instances instead of three, for a sixth of the day.
+    // Four instances instead of three, for a sixth of the day.
     const cost = priceEnvironment(prod, { ...load, users: 864_000 });
-    expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 8.83 });
+    expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 4.42 });
   });
 
   test('has a range by connection reuse, and savings plans that cover only EC2 instances', () => {
@@ -325,9 +325,9 @@ describe('a number of users', () => {
     expect(bottlenecks(prod, 2_160_000)).toEqual([
       'dbwriter: the peak needs the CPUs of 7 x c7g.medium, the maximum is 6',
       'webhead: the peak needs the CPUs of 23 x c7g.large, the maximum is 9',
-      'syncstorage: the peak needs the CPUs of 11 x c7g.medium, the maximum is 9',
-      'Sync database: the peak needs 16 vCPUs, db.r7g.large has 2',
+      'Sync database: the peak needs 9 vCPUs, db.r7g.large has 2',
     ]);
+    expect(bottlenecks(prod, 3_456_000)).toContainEqual(expect.stringMatching(/^syncstorage: .* the maximum is 9$/));
     expect(bottlenecks(withoutSync(prod), 1_728_000)).toEqual([expect.stringMatching(/^webhead: /)]);
     expect(bottlenecks(prod, 4_320_000)).toContain(
       'Sync database: one of any size takes the uploads of 3,916,800 such users; more need further storage nodes',
