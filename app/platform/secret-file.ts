@@ -36,7 +36,12 @@ export async function writeSecretFile(path: string, text: string, { replace }: {
   } finally {
     await rm(temporary, { force: true });
   }
-  const folder = await open(dirname(path), 'r');
+  await flushFolder(dirname(path));
+}
+
+/** Makes the folder's new and renamed entries survive a crash of the host. */
+export async function flushFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
   await folder.sync().finally(() => folder.close());
 }
 

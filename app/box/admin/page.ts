@@ -1,8 +1,8 @@
 /** Renders the admin page. It holds no data: its script fetches that after the sign-in. */
 
-import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { sha256 } from '../../platform/hmac.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
 import { documentHtml } from '../../services/webhead/pages/html.ts';
 import { adminUrlOf } from './token-file.ts';
@@ -109,5 +109,5 @@ ${hasLocalAccounts ? INVITATION : REJECTED_USERS}
 }
 
 function hashSource(content: string): string {
-  return `'sha256-${createHash('sha256').update(content).digest('base64')}'`;
+  return `'sha256-${sha256(content).toString('base64')}'`;
 }

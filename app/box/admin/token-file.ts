@@ -3,10 +3,11 @@
  * that no backup contains it and no restore revives a replaced token.
  */
 
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { HOUR_MS } from '../../platform/durations.ts';
+import { sha256 } from '../../platform/hmac.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
 import { withFileLock } from '../file-lock.ts';
@@ -15,10 +16,10 @@ export const ADMIN_TOKEN_FILE = 'admin-token.json';
 const LINK_LIFETIME_MS = HOUR_MS;
 const SECRET_BYTES = 32;
 
-const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
+const hexHash = z.string().regex(/^[0-9a-f]{64}$/);
 const tokenFileSchema = z.object({
-  token: z.object({ hash: sha256, hasSignedIn: z.boolean() }).optional(),
-  link: z.object({ hash: sha256, createdAt: z.int() }).optional(),
+  token: z.object({ hash: hexHash, hasSignedIn: z.boolean() }).optional(),
+  link: z.object({ hash: hexHash, createdAt: z.int() }).optional(),
 });
 type TokenFile = z.infer<typeof tokenFileSchema>;
 
@@ -43,7 +44,7 @@ export function createSecret(): string {
 
 /** A fast hash is enough, because every secret has 256 random bits. */
 export function hashOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('hex');
+  return sha256(secret).toString('hex');
 }
 
 /** Creates a link, which replaces the previous one, unless the operator has signed in. @throws SecretUnavailable */

@@ -4,11 +4,12 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { access, constants, lstat, mkdir, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
+import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
 import type { Log } from '../../platform/log.ts';
+import { flushFolder } from '../../platform/secret-file.ts';
 import type { ArchiveRequest } from './backup-process.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { readHistory, type WrittenBackup, writeHistory } from './history.ts';
@@ -144,9 +145,4 @@ async function removeWorkFolders(folder: string, prefix: string): Promise<void> 
 /** Retries, because the child of a killed run may still be writing. */
 function removeFolder(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true, maxRetries: 3 });
-}
-
-async function flushFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  await handle.sync().finally(() => handle.close());
 }
