@@ -21,6 +21,11 @@ const ALONE_AFTER_MS = 2000;
  */
 export type RunUserTask = <Result>(uid: number, steps: Task<Result>) => Promise<Result>;
 
+/** Wraps the reason of a rejected promise, which may itself be undefined. */
+interface Rejection {
+  readonly error: unknown;
+}
+
 /** @param afterStep is called after each step */
 export function createUserScheduler(afterStep: () => void): RunUserTask {
   /** For each user with a running task, the callbacks that start the user's queued tasks. */
@@ -52,10 +57,11 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
     const ready = enqueue(uid);
     if (ready !== undefined) await ready;
     let workedMs = 0;
-    const runStep = () => {
+    /** Resumes the task. If the promise that it yielded was rejected, its `yield` throws, as an `await` would. */
+    const runStep = (rejection: Rejection | undefined) => {
       const startedAt = performance.now();
       try {
-        return steps.next();
+        return rejection === undefined ? steps.next() : steps.throw(rejection.error);
       } finally {
         afterStep();
         const ms = performance.now() - startedAt;
@@ -65,12 +71,18 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
     };
     try {
       if (loopBudget.isFull()) await loopBudget.nextIteration();
+      let rejection: Rejection | undefined;
       for (;;) {
-        const step = runStep();
+        const step = runStep(rejection);
+        rejection = undefined;
         if (step.done === true) return step.value;
         if (step.value === undefined && workedMs < SLICE_MS) continue;
-        // A query's result is handled at once, because it does not count toward the memory limits until then.
-        await (step.value ?? pause(workedMs));
+        try {
+          // A query's result is handled at once, because it does not count toward the memory limits until then.
+          await (step.value ?? pause(workedMs));
+        } catch (error) {
+          rejection = { error };
+        }
         workedMs = 0;
       }
     } finally {

@@ -1,10 +1,46 @@
-/** Tests how the scheduler shares the event loop after a long step. */
+/** Tests how the scheduler handles a rejected promise, and how it shares the event loop after a long step. */
 
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { createUserScheduler } from '../../../../app/services/syncstorage/turns.ts';
 
 afterEach(() => void jest.restoreAllMocks());
+
+test('a task can catch the error of a promise that it yielded, and go on', async () => {
+  const run = createUserScheduler(() => undefined);
+  function* work() {
+    try {
+      yield Promise.reject(new Error('the database is down'));
+      return 'not thrown';
+    } catch (error) {
+      yield Promise.resolve();
+      return `caught: ${(error as Error).message}`;
+    }
+  }
+  await expect(run(1, work())).resolves.toBe('caught: the database is down');
+});
+
+test("a rejected promise runs the task's finally block to its end, before the user's next task starts", async () => {
+  const run = createUserScheduler(() => undefined);
+  const events: string[] = [];
+  function* failing() {
+    try {
+      yield Promise.reject(new Error('the database is down'));
+    } finally {
+      yield nextIteration();
+      events.push('cleaned up');
+    }
+  }
+  function* following() {
+    events.push('next task');
+    yield;
+  }
+  const failed = run(1, failing());
+  const followed = run(1, following());
+  await expect(failed).rejects.toThrow('the database is down');
+  await followed;
+  expect(events).toEqual(['cleaned up', 'next task']);
+});
 
 test('pauses are short for a lone user, and longer for two seconds after another user was served', async () => {
   let now = 0;
