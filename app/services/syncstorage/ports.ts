@@ -4,7 +4,7 @@
  */
 
 /**
- * Asynchronous work, which the scheduler in turns.ts runs. It yields a promise to wait for it, or nothing to let other
+ * Asynchronous work, which scheduler.ts runs. It yields a promise to wait for it, or nothing to let other
  * users' requests run. If the promise rejects, the `yield` throws its error. Unlike an async function, a task that
  * never waits finishes synchronously, so a SQLite read is answered without ever being tracked as a waiting request.
  */

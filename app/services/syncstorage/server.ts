@@ -27,7 +27,7 @@ interface ServerOptions {
   readonly log: Log;
   readonly store: RecordStore;
   /** Triggers garbage collection if needed. Called after potentially large allocations. */
-  readonly boundGarbage: () => void;
+  readonly collectGarbageIfNeeded: () => void;
   readonly authenticate: (request: FastifyRequest) => Promise<Caller>;
   /** Throws if no user could be authenticated. */
   readonly checkSecrets?: () => Promise<void>;
@@ -44,7 +44,7 @@ interface ServerOptions {
 }
 
 export function createStorageServer(options: ServerOptions): FastifyInstance {
-  const { log, now, drainMs, tls, store, boundGarbage: collectGarbageIfNeeded } = options;
+  const { log, now, drainMs, tls, store, collectGarbageIfNeeded } = options;
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const report = createFailureLog(log);
   const app = createHttpServer({
@@ -120,7 +120,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
       });
       registerServiceCalls(scope, { ...options, ...serviceCalls, conflicts });
     });
-  registerUserRoutes(app, { ...options, connections, report, paceBody: throttleBody });
+  registerUserRoutes(app, { ...options, connections, report, throttleBody });
   return app;
 }
 

@@ -34,7 +34,7 @@ export async function startSyncstorage({ log, environment }: ServiceContext): Pr
     authenticate: createAuthentication({ secrets, now: Date.now }),
     checkSecrets: () => assertHasSecret(secrets, config),
     store,
-    boundGarbage: createGcTrigger(),
+    collectGarbageIfNeeded: createGcTrigger(),
     serviceCalls,
     connectionsMax: config.SYNCSTORAGE_CONNECTIONS_MAX,
     bufferBytesMax: config.SYNCSTORAGE_BUFFER_MIB * MIB,

@@ -86,7 +86,7 @@ export function serveStore(store: RecordStore, clock: { ms: number }, { serviceC
     log: lines === undefined ? pino({ enabled: false }) : pino({}, { write: (line) => void lines.push(line) }),
     authenticate: createAuthentication({ secrets: { current: nodeSecrets, renewed: nodeSecrets }, now }),
     store,
-    boundGarbage: () => undefined,
+    collectGarbageIfNeeded: () => undefined,
     serviceCalls,
     now,
     drainMs: 0,

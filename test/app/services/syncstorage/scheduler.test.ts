@@ -2,7 +2,7 @@
 
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { createUserScheduler } from '../../../../app/services/syncstorage/turns.ts';
+import { createUserScheduler } from '../../../../app/services/syncstorage/scheduler.ts';
 
 afterEach(() => void jest.restoreAllMocks());
 
