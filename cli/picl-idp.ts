@@ -22,51 +22,43 @@ import { withEnvironmentOption } from './remote/environment-option.ts';
 import { smokeTestCommand } from './smoke-test/command.ts';
 import { storeCommand } from './store/command.ts';
 
-await runCommandLine(
-  'Operates the identity service: AWS account, secrets and keys, Cassandra cluster and schema, storage nodes and their users, and cost.',
-  [
-    ...serviceCommands(
-      environmentKeysCommand(),
-      clusterCommand(),
-      ringCommand(),
-      regionCommand(),
-      storeCommand(),
-      environmentLogsCommand(),
-    ).map(withEnvironmentOption),
-    initCommand(),
-    syncCommand(),
-    backupsCommand(),
-    escrowCommand(),
-    costCommand(),
-    doctorCommand(),
-    deployCommand(),
-    smokeTestCommand(),
-    operatorPolicyCommand(),
-    projectCommand('synth', 'Synthesizes and validates the templates of all environments.', () => import('./synth.ts')),
-    projectCommand('review', 'Describes what the changes since a commit do on AWS.', () => import('./review.ts')),
-    projectCommand(
-      'guard',
-      'Fails if the changes since a commit would lose data, or AWS would reject them.',
-      () => import('./guard.ts'),
-    ),
-    projectCommand(
-      'snapshots',
-      'Updates the snapshots that review and guard compare with.',
-      () => import('./snapshots.ts'),
-    ),
-    projectCommand(
-      'deploy-policy',
-      'Writes the IAM policies that deploy would create.',
-      () => import('./account-setup/deploy-policy-command.ts'),
-    ),
-    projectCommand(
-      'release',
-      'Shows the release, and bakes, records and prunes its AMIs.',
-      () => import('./release.ts'),
-    ),
-    projectCommand('destroy', 'Deletes the stacks of an environment.', () => import('./destroy.ts')),
-  ],
-);
+await runCommandLine('Runs a Firefox Sync server, with its own accounts, on this host or on AWS.', [
+  ...serviceCommands().map(withEnvironmentOption),
+  environmentKeysCommand(),
+  clusterCommand(),
+  ringCommand(),
+  regionCommand(),
+  storeCommand(),
+  environmentLogsCommand(),
+  initCommand(),
+  syncCommand(),
+  backupsCommand(),
+  escrowCommand(),
+  costCommand(),
+  doctorCommand(),
+  deployCommand(),
+  smokeTestCommand(),
+  operatorPolicyCommand(),
+  projectCommand('synth', 'Synthesizes and validates the templates of all environments.', () => import('./synth.ts')),
+  projectCommand('review', 'Describes what the changes since a commit do on AWS.', () => import('./review.ts')),
+  projectCommand(
+    'guard',
+    'Fails if the changes since a commit would lose data, or AWS would reject them.',
+    () => import('./guard.ts'),
+  ),
+  projectCommand(
+    'snapshots',
+    'Updates the snapshots that review and guard compare with.',
+    () => import('./snapshots.ts'),
+  ),
+  projectCommand(
+    'deploy-policy',
+    'Writes the IAM policies that deploy would create.',
+    () => import('./account-setup/deploy-policy-command.ts'),
+  ),
+  projectCommand('release', 'Shows the release, and bakes, records and prunes its AMIs.', () => import('./release.ts')),
+  projectCommand('destroy', 'Deletes the stacks of an environment.', () => import('./destroy.ts')),
+]);
 
 /** Offers a program that works on a project's templates. It is loaded on use, to keep `--help` fast. */
 function projectCommand(name: string, description: string, load: () => Promise<{ program: Command }>): Command {

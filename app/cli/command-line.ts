@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { explain } from '../platform/explain.ts';
 import { redactArguments } from '../platform/redact.ts';
 import { readVersion } from '../platform/version.ts';
+import { addGroupedCommands } from './command-groups.ts';
 
 const PERMANENT_ERRORS = ['MysqlUnsupported', 'DatabaseIncomplete'];
 
@@ -13,7 +14,7 @@ export async function runCommandLine(description: string, commands: readonly Com
     .description(description)
     .version(readVersion())
     .showHelpAfterError('(picl-idp --help lists the commands)');
-  for (const command of commands) program.addCommand(command);
+  addGroupedCommands(program, commands);
   redactUsageErrors(program);
   await program.parseAsync().catch(async (cause: unknown) => {
     // Imported lazily to keep `--help` fast.

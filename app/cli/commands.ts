@@ -11,8 +11,7 @@ import { migrateCommand } from './migrate.ts';
 import { startCommand } from './start.ts';
 import { storageCommand } from './storage/command.ts';
 
-/** @param extraCommands commands specific to the release or checkout CLI. The help lists them after `migrate`. */
-export function serviceCommands(...extraCommands: readonly Command[]): readonly Command[] {
+export function serviceCommands(): readonly Command[] {
   return [
     startCommand(),
     accountsCommand(),
@@ -20,7 +19,6 @@ export function serviceCommands(...extraCommands: readonly Command[]): readonly 
     backupCommand(),
     restoreCommand(),
     migrateCommand(),
-    ...extraCommands,
     storageCommand(),
     nodesCommand(),
     usersCommand(),

@@ -36,7 +36,7 @@ const CHECKOUT_ONLY_COMMANDS = [
 
 function unavailableCommand(name: string): Command {
   return new Command(name)
-    .description('(requires a checkout or the installed package)')
+    .summary('(requires a checkout or the installed package)')
     .helpOption(false)
     .allowUnknownOption()
     .allowExcessArguments()
@@ -52,7 +52,10 @@ const store = new Command('store')
   .addCommand(moveCommand())
   .addCommand(unavailableCommand('import-secrets'));
 
-await runCommandLine('Operates the service on this host: keys, schema, storage nodes and users.', [
-  ...serviceCommands(keysCommand(), store, logsCommand()),
+await runCommandLine('Runs and operates a Firefox Sync server on this host.', [
+  ...serviceCommands(),
+  keysCommand(),
+  store,
+  logsCommand(),
   ...CHECKOUT_ONLY_COMMANDS.map(unavailableCommand),
 ]);

@@ -45,6 +45,15 @@ test('--help loads no package except commander', () => {
   expect(packages).toEqual(['commander']);
 });
 
+test('--help says what this is, and lists the commands in groups, one line each and the single host first', () => {
+  const help = execFileSync(process.execPath, ['--no-warnings', 'cli/picl-idp.ts', '--help'], { encoding: 'utf8' });
+  expect(help).toContain('Firefox Sync server');
+  expect(help).toMatch(/display help for command\n\nRun a server on this host:\n {2}start /);
+  expect(help).not.toContain('Commands:');
+  const continuationLines = help.split('\n').filter((line) => line.startsWith('   '));
+  expect(continuationLines).toEqual([]);
+});
+
 test("a release's command lists the same subcommands as a checkout's", () => {
   const commandsOf = (program: string) =>
     execFileSync(process.execPath, ['--no-warnings', program, '--help'], { encoding: 'utf8' })
