@@ -8,6 +8,7 @@ import { ConfigError, type Environment } from '../platform/config.ts';
 import { redactArguments } from '../platform/redact.ts';
 import { type BoxConfig, readBoxConfig } from './config.ts';
 import { CONTAINER_OPTION, withContainerDefaults } from './container-defaults.ts';
+import { OPTION_GROUPS, OTHER_OPTIONS_HEADING } from './option-groups.ts';
 import { BOX_OPTIONS, type BoxOption } from './option-table.ts';
 import { optional } from './optional.ts';
 
@@ -123,10 +124,15 @@ export function withOptionNames(message: string): string {
 /** Converts command-line options to the equivalent environment variables. */
 function readOptions(parameters: readonly string[], name: string): Environment {
   const command = new Command(name).description(
-    'Runs all services on this host: accounts, tokens and storage for Firefox Sync, and a test inbox for email.',
+    'Runs a Firefox Sync server on this host: accounts, tokens, storage, and a test inbox for email. No option is required.',
   );
-  for (const { option } of OPTIONS) command.addOption(option);
+  for (const { heading, settings } of OPTION_GROUPS) {
+    const options = settings.flatMap((name) => OPTIONS.filter(({ setting }) => setting === name));
+    for (const { option } of options) command.addOption(option.helpGroup(heading));
+  }
   const parsedOptions = command
+    .optionsGroup(OTHER_OPTIONS_HEADING)
+    .helpOption(true)
     .option(
       CONTAINER_OPTION,
       'read the variables below, of which only BOX_URL is then required; defaults to production on 0.0.0.0, with closed sign-up and no email',

@@ -2,10 +2,17 @@
 
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, jest, test } from '@jest/globals';
+import { OPTION_GROUPS } from '../../../app/box/option-groups.ts';
+import { BOX_OPTIONS } from '../../../app/box/option-table.ts';
 import { loadBoxConfig } from '../../../app/box/options.ts';
 
 afterEach(() => {
   jest.restoreAllMocks();
+});
+
+test('every option is in exactly one group', () => {
+  const grouped = OPTION_GROUPS.flatMap(({ settings }) => settings);
+  expect(grouped.toSorted()).toEqual(Object.keys(BOX_OPTIONS).toSorted());
 });
 
 test('the help lists every option with its default', () => {
