@@ -127,10 +127,15 @@ function warnAboutRouters({ reporter }: Context): (error: unknown) => undefined 
   return (error) => void reporter.log(`warning: cannot check the log routers: ${explain(error)}`);
 }
 
-/** Alarms lag, so an outage that began before the deploy can still set them off. One of storage affects only its own. */
+/**
+ * Returns the alarms that count against the release. Alarms lag, so an outage that began before the deploy can still
+ * set them off. An outage of Sync storage affects only its own alarms, and a broken page is no outage of a service.
+ */
 export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[] {
-  if (hasFailure(checks.filter(({ name }) => !STORAGE_CHECKS.includes(name)))) return [];
-  return hasFailure(checks) ? quietAlarms.filter((id) => !STORAGE_ALARM.test(id)) : quietAlarms;
+  const serviceChecks = checks.filter(({ name }) => !STATIC_CHECKS.includes(name));
+  if (!hasFailure(serviceChecks)) return quietAlarms;
+  const isOnlyStorageDown = !hasFailure(serviceChecks.filter(({ name }) => !STORAGE_CHECKS.includes(name)));
+  return isOnlyStorageDown ? quietAlarms.filter((id) => !STORAGE_ALARM.test(id)) : [];
 }
 
 /** In a region that was already failing, only a check that used to pass counts against the release. */

@@ -70,6 +70,7 @@ test('a check that has recovered does not turn an inconclusive result into a rol
 test.each([
   ['Sync record', ['AlarmsWebheadsFail']],
   ['sign in', []],
+  ['sign-in page', ['AlarmsWebheadsFail', 'AlarmsSyncstorageserversFail']],
 ] as const)('if "%s" already failed, the watched alarms are %j', (name, watched) => {
   const quietAlarms = ['AlarmsWebheadsFail', 'AlarmsSyncstorageserversFail'];
   expect(alarmsToWatch({ checks: [{ name, verdict: 'failed' }], quietAlarms })).toEqual(watched);
