@@ -7,8 +7,8 @@ export type StatementName = keyof typeof STATEMENTS;
 
 export interface RecordedStatement {
   readonly statement: StatementName;
-  /** A "decision" is an LWT, either regional or global (`world`). A confirmed read is a global serial read. */
-  readonly how: 'read' | 'write' | 'regional-decision' | 'confirmed-read' | 'world-decision';
+  /** A "decision" is an LWT, either regional or global. A confirmed read is a global serial read. */
+  readonly how: 'read' | 'write' | 'regional-decision' | 'confirmed-read' | 'global-decision';
   readonly parameters: Values;
 }
 
@@ -18,7 +18,7 @@ export interface Cost {
   readonly writes: number;
   readonly regionalDecisions: number;
   readonly confirmedReads: number;
-  readonly worldDecisions: number;
+  readonly globalDecisions: number;
 }
 
 const NAMES = new Map(Object.entries(STATEMENTS).map(([name, cql]) => [cql as string, name as StatementName]));
@@ -60,7 +60,7 @@ export function recordingClient(client: CassandraClient): RecordingClient {
         return track(client.write(cql, parameters));
       },
       executeSerial: (cql, parameters, scope) => {
-        record(cql, scope === 'world' ? 'world-decision' : 'regional-decision', parameters);
+        record(cql, scope === 'global' ? 'global-decision' : 'regional-decision', parameters);
         return track(client.executeSerial(cql, parameters, scope));
       },
     },
@@ -87,6 +87,6 @@ export function costOf(recorded: readonly RecordedStatement[]): Cost {
     writes: count('write'),
     regionalDecisions: count('regional-decision'),
     confirmedReads: count('confirmed-read'),
-    worldDecisions: count('world-decision'),
+    globalDecisions: count('global-decision'),
   };
 }

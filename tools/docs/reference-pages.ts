@@ -44,7 +44,7 @@ function environmentSections(): string {
 
 function requestCostsTable(): string {
   const rows = Object.entries(REQUEST_COSTS).map(([request, cost]) => {
-    const counts = [cost.reads, cost.writes, cost.regionalDecisions, cost.confirmedReads, cost.worldDecisions];
+    const counts = [cost.reads, cost.writes, cost.regionalDecisions, cost.confirmedReads, cost.globalDecisions];
     return [request, ...counts.map((count) => (count === 0 ? '' : String(count)))];
   });
   return table(['request', 'reads', 'writes', 'local LWTs', 'cross-region reads', 'global LWTs'], rows);

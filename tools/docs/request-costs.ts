@@ -5,8 +5,8 @@ const cost = (
   writes: number,
   regionalDecisions: number,
   confirmedReads: number,
-  worldDecisions: number,
-) => ({ reads, writes, regionalDecisions, confirmedReads, worldDecisions });
+  globalDecisions: number,
+) => ({ reads, writes, regionalDecisions, confirmedReads, globalDecisions });
 
 /**
  * Measured with rate limits on, no replication lag, and a client that is not blocked. Includes background work after

@@ -116,7 +116,7 @@ function creationLwt(previousRow: Row | undefined, account: SealedAccountRecord,
       (row?.['verified'] === true) === (previousRow?.['verified'] === true);
     return isUnchanged ? 'as-seen' : 'moved';
   };
-  return { scope: 'world', change, readBack: readBack(account), classify };
+  return { scope: 'global', change, readBack: readBack(account), classify };
 }
 
 /** Updates the uid-to-email index after an account is created. */
@@ -184,7 +184,7 @@ function deletionLwt(previousRow: Row, { account, deadAt, onlyUnverified }: Dele
     return isUnchanged ? 'as-seen' : 'moved';
   };
   return {
-    scope: 'world',
+    scope: 'global',
     change: { cql, values },
     readBack: readBack(account),
     classify,

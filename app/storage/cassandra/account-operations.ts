@@ -230,7 +230,7 @@ function updateAccountRow(
   return runLwt(
     context,
     {
-      scope: 'world',
+      scope: 'global',
       change: { cql, values: { ...values, ...keyOf(account) } },
       readBack: { cql: STATEMENTS.readSealedAccount, values: keyOf(account) },
       // If the account was deleted in the meantime, the row no longer shows whether the change was applied.
@@ -250,7 +250,7 @@ async function updateBestEffort(
   { cql, values }: AccountUpdate,
 ): Promise<void> {
   try {
-    await client.executeSerial(cql, { ...values, ...keyOf(account) }, 'world');
+    await client.executeSerial(cql, { ...values, ...keyOf(account) }, 'global');
   } catch (error) {
     if (!(error instanceof StoreUnavailable)) throw error;
   }

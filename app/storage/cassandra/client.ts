@@ -56,10 +56,10 @@ export interface CassandraClient {
    */
   write(cql: string, values: Values, options?: { readonly confirmed?: 'each-quorum' }): Promise<void>;
   /**
-   * Runs an LWT without retries. Scope `world` uses SERIAL (for keyspace `picl_claims`), and `region` uses
+   * Runs an LWT without retries. Scope `global` uses SERIAL (for keyspace `picl_claims`), and `region` uses
    * LOCAL_SERIAL. After an error with `outcomeUnknown`, the write may have been applied; see `executeLwt`.
    */
-  executeSerial(cql: string, values: Values, scope: 'world' | 'region'): Promise<LwtResult>;
+  executeSerial(cql: string, values: Values, scope: 'global' | 'region'): Promise<LwtResult>;
   /**
    * Returns an increasing value for USING TIMESTAMP, in microseconds. To overwrite a row, pass its timestamp as
    * `after`, because it may come from a clock that is ahead.
@@ -192,10 +192,10 @@ export function createCassandraClient({
         // The commit is still sent to all replicas. If some miss it, a daily Paxos repair commits the write before the
         // Paxos state expires after ten days.
         consistency: LEVELS['local-quorum'],
-        serialConsistency: LEVELS[scope === 'world' ? 'serial' : 'local-serial'],
+        serialConsistency: LEVELS[scope === 'global' ? 'serial' : 'local-serial'],
         isIdempotent: false,
         isWrite: true,
-        isCrossRegion: scope === 'world',
+        isCrossRegion: scope === 'global',
       });
       const { '[applied]': applied, ...row } = plainRow(rows[0] as types.Row);
       if (applied === true) return { applied };

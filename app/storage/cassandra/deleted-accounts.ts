@@ -30,7 +30,7 @@ export async function purgeDeletedAccount(
   const { applied } = await client.executeSerial(
     STATEMENTS.forgetDeadAccount,
     { ...key, seen_uid: row['uid'] },
-    'world',
+    'global',
   );
   return applied;
 }

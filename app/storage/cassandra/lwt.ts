@@ -19,8 +19,8 @@ export interface Statement {
 export type ChangeState = 'mine' | 'as-seen' | 'moved' | 'obscured';
 
 export interface Lwt {
-  /** `world` uses SERIAL across all regions, and `region` uses LOCAL_SERIAL. */
-  readonly scope: 'world' | 'region';
+  /** `global` uses SERIAL across all regions, and `region` uses LOCAL_SERIAL. */
+  readonly scope: 'global' | 'region';
   /** The conditional statement. Its values are fixed up front, so retries are identical. */
   readonly change: Statement;
   /** Reads the row that `change` writes, with every column that `classify` needs. */
@@ -85,7 +85,7 @@ async function resolveUnknown(lwt: Lwt, options: LwtOptions): Promise<LwtOutcome
   const { readBack, classify, scope, again } = lwt;
   const { client, now, deadline } = options;
   // A serial read completes any in-progress Paxos round that it finds before it returns the row.
-  const consistency = scope === 'world' ? 'serial' : 'local-serial';
+  const consistency = scope === 'global' ? 'serial' : 'local-serial';
   const rows = await catchUnavailable(client.read(readBack.cql, readBack.values, { confirmed: consistency }));
   if (rows instanceof StoreUnavailable) return undefined;
   const [row] = rows;

@@ -67,9 +67,8 @@ function recordingClient(regions: readonly string[]): { client: CassandraClient;
       return record({ cql, parameters, consistency }, []);
     },
     write: (cql, parameters) => record({ cql, parameters, consistency: 'localQuorum' }, undefined),
-    // The scope `world` means all regions.
     executeSerial: (cql, parameters, scope) => {
-      const serialConsistency = scope === 'world' ? 'serial' : 'localSerial';
+      const serialConsistency = scope === 'global' ? 'serial' : 'localSerial';
       return record({ cql, parameters, consistency: 'localQuorum', serialConsistency }, { applied: true });
     },
     timestamp: createMicrosecondClock({ now: Date.now }),

@@ -61,7 +61,7 @@ export async function updateCounter(
     if (newValue === undefined) return current;
     const recountsHex = (current.recounts + Number(isRecount)).toString(16).padStart(RECOUNTS_DIGITS, '0');
     const swap: Swap = {
-      scope: 'world',
+      scope: 'global',
       statements: { read, create, change },
       keys: { name },
       values: { number: newValue },

@@ -95,7 +95,7 @@ async function renameUser(
   if ((await readIndexedEmail(context, service, stored)) !== undefined)
     await writeNodeUser(context, service, { ...stored, email: to });
   const deleteParameters = { service, email: from, seen_change_id: stored.changeId };
-  await client.executeSerial(ASSIGNMENT_STATEMENTS.dropAssignment, deleteParameters, 'world');
+  await client.executeSerial(ASSIGNMENT_STATEMENTS.dropAssignment, deleteParameters, 'global');
 }
 
 /** Returns the `email` that `node_users` has for a uid, or undefined once the uid's data is purged. */

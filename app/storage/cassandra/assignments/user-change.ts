@@ -37,7 +37,7 @@ export async function replaceAssignment(
   { seenId, next }: { readonly seenId: string; readonly next: StoredAssignment },
 ): Promise<boolean> {
   return swapRow(context, {
-    scope: 'world',
+    scope: 'global',
     statements: { read, create, change },
     keys: { service, email },
     values: assignmentValues(next),

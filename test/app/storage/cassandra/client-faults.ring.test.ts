@@ -125,7 +125,7 @@ describeRing('the Cassandra client under faults', () => {
       await cluster.cut(HERE, THERE);
       try {
         await writeAndRead();
-        const claimed = await failureOf(client.executeSerial(CLAIM, ['a', newId()], 'world'));
+        const claimed = await failureOf(client.executeSerial(CLAIM, ['a', newId()], 'global'));
         expect(claimed.kind).toMatch(/^(other-region|slow)$/);
         expect((await failureOf(confirmations.rows(READ, ['none'], REQUESTER))).outcomeUnknown).toBe(false);
         await failureOf(confirmations.claims(READ_CLAIM, ['none'], REQUESTER));
@@ -133,7 +133,7 @@ describeRing('the Cassandra client under faults', () => {
         await until(
           'the LWT to be rejected',
           async () => {
-            const { kind, outcomeUnknown } = await failureOf(client.executeSerial(CLAIM, ['a', newId()], 'world'));
+            const { kind, outcomeUnknown } = await failureOf(client.executeSerial(CLAIM, ['a', newId()], 'global'));
             return kind === 'other-region' && !outcomeUnknown;
           },
           POLLING,
@@ -150,7 +150,7 @@ describeRing('the Cassandra client under faults', () => {
           POLLING,
         );
         expect(await confirmations.claims(READ_CLAIM, ['none'], REQUESTER)).toEqual([]);
-        await failureOf(client.executeSerial(CLAIM, ['a', newId()], 'world'));
+        await failureOf(client.executeSerial(CLAIM, ['a', newId()], 'global'));
       } finally {
         await cluster.heal(HERE, THERE);
         await client.write(FENCE, [THERE, false, Date.now(), client.timestamp()]);
@@ -166,7 +166,7 @@ describeRing('the Cassandra client under faults', () => {
           ),
         POLLING,
       );
-      expect(await client.executeSerial(CLAIM, ['a', newId()], 'world')).toEqual({ applied: true });
+      expect(await client.executeSerial(CLAIM, ['a', newId()], 'global')).toEqual({ applied: true });
     },
     TEST_TIMEOUT_MS,
   );
@@ -187,7 +187,7 @@ describeRing('the Cassandra client under faults', () => {
         );
         expect(await failureOf(client.read(READ, ['none']))).toEqual({ kind: 'fenced', outcomeUnknown: false });
         expect(await failureOf(client.write(WRITE, ['x', 'a', client.timestamp()]))).toMatchObject({ kind: 'fenced' });
-        expect(await failureOf(client.executeSerial(CLAIM, ['a', 'x'], 'world'))).toMatchObject({ kind: 'fenced' });
+        expect(await failureOf(client.executeSerial(CLAIM, ['a', 'x'], 'global'))).toMatchObject({ kind: 'fenced' });
       } finally {
         await other.write(FENCE, [HERE, false, Date.now(), other.timestamp()]);
       }

@@ -98,7 +98,7 @@ describe('query options', () => {
   test('marks plain writes as idempotent, but not LWTs', async () => {
     const { client, asked } = setup(async () => [{ '[applied]': true }]);
     await client.write(WRITE, [1, 2, 'x']);
-    await client.executeSerial(DECIDE, ['u', 'e'], 'world');
+    await client.executeSerial(DECIDE, ['u', 'e'], 'global');
     await client.executeSerial(DECIDE, ['u', 'e'], 'region');
     expect(asked.map(({ options }) => options)).toEqual([
       { prepare: true, consistency: 6, isIdempotent: true },
@@ -110,7 +110,7 @@ describe('query options', () => {
   test('rejects null values, which would create tombstones', async () => {
     const { client, asked } = setup(async () => []);
     await expect(client.write(WRITE, { dead_at: null })).rejects.toThrow('value dead_at must not be null');
-    await expect(client.executeSerial(DECIDE, { uid: null }, 'world')).rejects.toThrow('value uid must not be null');
+    await expect(client.executeSerial(DECIDE, { uid: null }, 'global')).rejects.toThrow('value uid must not be null');
     expect(asked).toEqual([]);
   });
 });
@@ -155,9 +155,12 @@ describe('results', () => {
   test('returns the current row, if any, for an LWT that was not applied', async () => {
     const rows = [{ '[applied]': false, state: 'live' }, { '[applied]': false }, { '[applied]': true }];
     const { client } = setup(async () => rows.splice(0, 1));
-    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: { state: 'live' } });
-    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: undefined });
-    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: true });
+    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'global')).toEqual({
+      applied: false,
+      row: { state: 'live' },
+    });
+    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'global')).toEqual({ applied: false, row: undefined });
+    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'global')).toEqual({ applied: true });
   });
 });
 
@@ -172,9 +175,9 @@ describe('bounds', () => {
 
   test('limits cross-region requests to a quarter of the total', async () => {
     const { client, asked, refusal } = setup(never);
-    client.executeSerial(DECIDE, ['u', 'e'], 'world').catch(() => undefined);
+    client.executeSerial(DECIDE, ['u', 'e'], 'global').catch(() => undefined);
     client.read(READ, ['x'], { confirmed: 'each-quorum' }).catch(() => undefined);
-    await refusal(client.executeSerial(DECIDE, ['u', 'e'], 'world'));
+    await refusal(client.executeSerial(DECIDE, ['u', 'e'], 'global'));
     await refusal(client.read(READ, ['x'], { confirmed: 'serial' }));
     client.read(READ, ['x']).catch(() => undefined);
     client.executeSerial(DECIDE, ['u', 'e'], 'region').catch(() => undefined);
@@ -238,7 +241,7 @@ describe('failures', () => {
     ['no node after one timed out', noNode({ '10.0.0.1:9042': late }), 'unreachable', true],
   ] as const)('%s: an LWT reports whether it may have been applied', async (_name, error, kind, outcomeUnknown) => {
     const { client, told, refusal } = setup(failing(error));
-    const refused = await refusal(client.executeSerial(DECIDE, ['u', 'e'], 'world'));
+    const refused = await refusal(client.executeSerial(DECIDE, ['u', 'e'], 'global'));
     expect({ kind: findCassandraFailure(refused)?.kind, outcomeUnknown: refused.outcomeUnknown }).toEqual({
       kind,
       outcomeUnknown,
@@ -273,7 +276,7 @@ describe('failures', () => {
     await always.refusal(always.client.read(READ, ['x'], { confirmed: 'serial' }));
     expect(always.asked).toHaveLength(2);
     const conditional = setup(failing(socketClosed()));
-    await conditional.refusal(conditional.client.executeSerial(DECIDE, ['u', 'e'], 'world'));
+    await conditional.refusal(conditional.client.executeSerial(DECIDE, ['u', 'e'], 'global'));
     const timedOut = setup(failing(response(0x1200, { consistencies: 8 })));
     await timedOut.refusal(timedOut.client.read(READ, ['x'], { confirmed: 'serial' }));
     expect([conditional.asked.length, timedOut.asked.length]).toEqual([1, 1]);

@@ -119,7 +119,7 @@ describeRing('connecting to Cassandra', () => {
         client.executeSerial(
           "UPDATE picl_claims.accounts USING TTL 60 SET state = 'live', uid = ? WHERE normalized_email = ? IF state = null",
           [uid, email],
-          'world',
+          'global',
         );
       expect(await claim('first')).toEqual({ applied: true });
       expect(await claim('second')).toEqual({ applied: false, row: { state: 'live' } });

@@ -137,7 +137,7 @@ test.each([
   const columns = Object.keys(left);
   const assigned = columns.map((column) => `${column} = :${column}`).join(', ');
   const cql = `UPDATE picl_claims.accounts SET ${assigned} WHERE normalized_email = :normalized_email IF email = null`;
-  expect(await client.executeSerial(cql, { ...left, normalized_email: email }, 'world')).toEqual({ applied: true });
+  expect(await client.executeSerial(cql, { ...left, normalized_email: email }, 'global')).toEqual({ applied: true });
   const { uid } = accountOf(4);
   expect(await store.createAccount({ ...accountOf(4), normalizedEmail: email }, unverified)).toBe('created');
   expect(await rowOf(email)).toMatchObject({ state: 'live', uid, verified: false });

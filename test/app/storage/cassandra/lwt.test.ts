@@ -86,7 +86,7 @@ function judge(row: Row | undefined) {
   return row?.['version'] === SEEN + 1 ? 'moved' : 'obscured';
 }
 
-async function runScript(script: readonly Step[], scope: Lwt['scope'] = 'world') {
+async function runScript(script: readonly Step[], scope: Lwt['scope'] = 'global') {
   const scripted = scriptedClient(script);
   const statement = { cql: 'none', values: {} };
   const ended = await executeLwt(
@@ -221,7 +221,7 @@ test('reports an unknown outcome, without retrying, if later writes hide it', as
 test('makes no attempt after the deadline', async () => {
   const scripted = scriptedClient([]);
   const statement = { cql: 'none', values: {} };
-  const lwt = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
+  const lwt = { scope: 'global', change: statement, readBack: statement, classify: judge } as const;
   const result = executeLwt(lwt, { client: scripted.client, now: () => DEADLINE, deadline: DEADLINE });
   await expect(result).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: false });
   expect(scripted.happened.asked).toBe(0);
@@ -240,9 +240,9 @@ test('reports an unknown outcome if Cassandra becomes unavailable after a lost a
 });
 
 test("reads back at the write's serial consistency level", async () => {
-  const world = await runScript([step({ kind: 'lost' })], 'world');
-  const region = await runScript([step({ kind: 'lost' })], 'region');
-  expect([...world.happened.levels, ...region.happened.levels]).toEqual(['serial', 'local-serial']);
+  const globalRun = await runScript([step({ kind: 'lost' })], 'global');
+  const regionalRun = await runScript([step({ kind: 'lost' })], 'region');
+  expect([...globalRun.happened.levels, ...regionalRun.happened.levels]).toEqual(['serial', 'local-serial']);
 });
 
 test('rethrows programming errors unchanged', async () => {
@@ -251,6 +251,6 @@ test('rethrows programming errors unchanged', async () => {
     read: async () => [],
   };
   const statement = { cql: 'none', values: {} };
-  const lwt = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
+  const lwt = { scope: 'global', change: statement, readBack: statement, classify: judge } as const;
   await expect(executeLwt(lwt, { client, now: () => 0, deadline: 1 })).rejects.toThrow(TypeError);
 });

@@ -91,7 +91,7 @@ async function execute(ring: CassandraClient, cql: string, parameters: readonly 
   const { verb, table, conditions, mustExist } = statementOf(cql);
   if (verb === 'SELECT') return { rows: await ring.read(cql, parameters) };
   const isConditional = conditions.length > 0 || mustExist !== undefined;
-  if (isConditional) return ring.executeSerial(cql, parameters, table.startsWith('picl_claims.') ? 'world' : 'region');
+  if (isConditional) return ring.executeSerial(cql, parameters, table.startsWith('picl_claims.') ? 'global' : 'region');
   await ring.write(cql, parameters);
   return { rows: [] };
 }

@@ -6,7 +6,7 @@ import { MIGRATIONS } from '../../../../app/storage/cassandra/migrations/list.ts
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { statementOf, TABLES } from './cql-parser.ts';
 
-type Kind = 'world' | 'region' | 'plain';
+type Kind = 'global' | 'region' | 'plain';
 
 /** All statements except the clock query. */
 const all = Object.entries<string>({ ...STATEMENTS, ...ASSIGNMENT_STATEMENTS })
@@ -24,7 +24,7 @@ const partitionKeys = new Map(
 
 /** The single kind of write that each table allows. */
 const KINDS: Readonly<Record<string, Kind>> = {
-  'picl_claims.accounts': 'world',
+  'picl_claims.accounts': 'global',
   'picl.account_emails': 'plain',
   'picl.sessions': 'plain',
   'picl.one_time_tokens': 'region',
@@ -39,8 +39,8 @@ const KINDS: Readonly<Record<string, Kind>> = {
   'picl.events': 'plain',
   'picl.event_hours': 'plain',
   'picl.feed_readers': 'region',
-  'picl_claims.assignments': 'world',
-  'picl_claims.numbers': 'world',
+  'picl_claims.assignments': 'global',
+  'picl_claims.numbers': 'global',
   'picl.nodes': 'plain',
   'picl.node_users': 'plain',
   'picl.left_data': 'plain',
