@@ -2,6 +2,7 @@
  * The construct for a box, the deployment that runs all services on one EC2 instance behind the Caddy reverse proxy.
  */
 
+import { Duration } from 'aws-cdk-lib';
 import { Construct, type IDependable } from 'constructs';
 import { readBoxConfig } from '../../app/box/config.ts';
 import type { Environment, OneMachine, Region, Zone } from '../../regions/schema.ts';
@@ -103,7 +104,8 @@ export class Box extends Construct {
         zoneId: publicZone.id,
         name,
         to,
-        holdsFor: environment.keepsData ? 'anHour' : 'aWhile',
+        // A retained Elastic IP never changes, and Route 53 bills each query, so its TTL is long.
+        ttl: environment.keepsData ? Duration.hours(1) : Duration.minutes(1),
       });
     }
   }

@@ -2,6 +2,7 @@
  * One node of the Cassandra cluster (the "ring"): a persistent IP address and volume, and a replaceable EC2 instance.
  */
 
+import { Duration } from 'aws-cdk-lib';
 import { CfnNetworkInterface } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
@@ -69,8 +70,8 @@ export class RingMember extends Construct {
       zoneId: network.privateZoneId,
       name: ringNodeHost(environment, node),
       to: { addresses: [node.address] },
-      // The IP address never changes, so use the long TTL.
-      holdsFor: 'life',
+      // The IP address never changes, so resolvers may cache it for longer.
+      ttl: Duration.minutes(5),
     });
     const interfaceTag = `${INTERFACE_TAG}=${qualifiedName}`;
     const interfaceArn = ec2Arn(environment, region, `network-interface/${networkInterface.ref}`);

@@ -1,5 +1,6 @@
 /** The private DNS name of the OpenSearch domain, which is the same in every region. */
 
+import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
 import { internalName } from '../names.ts';
@@ -19,7 +20,7 @@ export function addSearchName(scope: Construct, { environment, network, endpoint
     zoneId: network.privateZoneId,
     name: internalName(environment, 'search'),
     to: { name: endpoint },
-    // A deploy may change the endpoint, so use the short TTL.
-    holdsFor: 'aWhile',
+    // A deploy may change the endpoint, so the TTL is short.
+    ttl: Duration.minutes(1),
   });
 }

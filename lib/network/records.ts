@@ -1,17 +1,11 @@
 /** Route 53 records for instances and load balancers. */
 
+import type { Duration } from 'aws-cdk-lib';
 import { CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import type { Construct } from 'constructs';
 
-/** Record TTLs. */
-const TTL_SECONDS = {
-  /** For names whose target may change with a deploy. */
-  aWhile: '60',
-  /** For names whose target never changes. */
-  life: '300',
-  /** For a box's retained Elastic IP. Each query of its clients is billed. */
-  anHour: '3600',
-} as const;
+/** The TTL, in seconds, that each value of the deprecated `holdsFor` option stands for. */
+const HOLDS_FOR_SECONDS = { aWhile: 60, life: 300, anHour: 3600 } as const;
 
 interface RecordOptions {
   /** The hosted zone ID. */
@@ -22,24 +16,37 @@ interface RecordOptions {
 interface AddressRecordOptions extends RecordOptions {
   /** IP addresses for an A record, or a domain name for a CNAME. */
   readonly to: { readonly addresses: readonly string[] } | { readonly name: string };
-  /** How long the target stays the same, which determines the TTL. */
-  readonly holdsFor: keyof typeof TTL_SECONDS;
 }
 
+interface TtlOption {
+  /** How long resolvers may cache the record. */
+  readonly ttl: Duration;
+  readonly holdsFor?: never;
+}
+
+interface DeprecatedTtlOption {
+  /** @deprecated Use `ttl`. `aWhile` is one minute, `life` is five minutes, and `anHour` is one hour. */
+  readonly holdsFor: keyof typeof HOLDS_FOR_SECONDS;
+  readonly ttl?: never;
+}
+
+type TtlOptions = TtlOption | DeprecatedTtlOption;
+
 /** Adds an A or CNAME record. */
-export function addRecord(
-  scope: Construct,
-  id: string,
-  { zoneId: hostedZoneId, name, to, holdsFor }: AddressRecordOptions,
-): void {
+export function addRecord(scope: Construct, id: string, options: AddressRecordOptions & TtlOptions): void {
+  const { zoneId, name, to } = options;
   new CfnRecordSet(scope, id, {
-    hostedZoneId,
+    hostedZoneId: zoneId,
     name,
-    ttl: TTL_SECONDS[holdsFor],
+    ttl: String(ttlSeconds(options)),
     ...('addresses' in to
       ? { type: 'A', resourceRecords: [...to.addresses] }
       : { type: 'CNAME', resourceRecords: [to.name] }),
   });
+}
+
+function ttlSeconds(options: TtlOptions): number {
+  return options.holdsFor === undefined ? options.ttl.toSeconds() : HOLDS_FOR_SECONDS[options.holdsFor];
 }
 
 interface BalancerRecordOptions extends RecordOptions {

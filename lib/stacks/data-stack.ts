@@ -3,6 +3,7 @@
  * changes that a restore must not undo, and the vault for Aurora's snapshots. Both must outlive the `mysql` stack.
  */
 
+import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { hasStore, isWitness, primaryRegion } from '../../regions/derived.ts';
 import { balancerAddress, subnetCidr } from '../../regions/network-plan.ts';
@@ -74,7 +75,7 @@ function addRemoteRouters(
     zoneId: network.privateZoneId,
     name: internalName(environment, 'logs'),
     to: { addresses: zones.map(({ slot }) => balancerAddress(subnetCidr(cidr, { kind: 'logRouter', slot }))) },
-    // A deploy may change these IP addresses, so use the short TTL.
-    holdsFor: 'aWhile',
+    // A deploy may change these IP addresses, so the TTL is short.
+    ttl: Duration.minutes(1),
   });
 }
