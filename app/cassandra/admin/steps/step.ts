@@ -1,4 +1,4 @@
-/** Types shared by the steps of `cluster init`. */
+/** What a step of `cluster init` is, and a helper for steps that consist of a check alone. */
 
 import type { Clock } from '../../../platform/wait-for-condition.ts';
 import type { ClusterHosts } from '../cluster-hosts.ts';
@@ -26,4 +26,26 @@ export interface Step {
   isDone(): Promise<boolean>;
   /** @param onWaiting receives the reason for waiting. */
   run(onWaiting: (reason: string) => void): Promise<void>;
+}
+
+interface CheckStepOptions extends Pick<Step, 'name' | 'title'> {
+  /** Throws if the check fails. It must be safe to repeat. */
+  readonly check: () => Promise<void>;
+}
+
+/**
+ * Creates a step that consists of a check alone, such as a precondition of later steps. Every `cluster init` runs the
+ * check. If it passes, the step is reported as already done. If it throws, the step fails with that error.
+ */
+export function checkStep({ name, title, check }: CheckStepOptions): Step {
+  return {
+    name,
+    title,
+    isDone: async () => {
+      await check();
+      return true;
+    },
+    // This is never called, because `isDone` never returns false.
+    run: async () => undefined,
+  };
 }

@@ -8,7 +8,7 @@ import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { systemReplication } from '../cluster-plan.ts';
 import type { CqlSession } from '../cql-session.ts';
 import { describeReplication, matchesReplication, networkTopologyClause, readReplication } from '../replication.ts';
-import type { InitDeps, Step } from './step.ts';
+import { checkStep, type InitDeps, type Step } from './step.ts';
 
 const AUTH_KEYSPACE = 'system_auth';
 const OTHER_SYSTEM_KEYSPACES = ['system_distributed', 'system_traces'];
@@ -82,19 +82,15 @@ export function replicateOtherKeyspacesStep({ plan, sessions, clock }: Deps): St
 }
 
 /**
- * The last step: repairs any roles, passwords and permissions that a node missed. The read in `isDone` performs the
- * repair, so `run` has nothing to do.
+ * The last step: checks that every replica of system_auth can be read. As a side effect of that read, Cassandra repairs
+ * any roles, passwords and permissions that a node missed.
  */
 export function repairAuthStep({ sessions }: Deps): Step {
-  return {
+  return checkStep({
     name: 'logins on every ring node',
     title: 'repair system_auth',
-    isDone: async () => {
-      await readRepairAuth(await sessions.asOperator());
-      return true;
-    },
-    run: async () => undefined,
-  };
+    check: async () => readRepairAuth(await sessions.asOperator()),
+  });
 }
 
 /** Reads the few dozen rows of system_auth at ALL, so that read repair updates every replica. */

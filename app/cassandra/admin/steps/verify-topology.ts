@@ -3,6 +3,7 @@
  * replication of data.
  */
 
+import { MINUTE_MS } from '../../../platform/durations.ts';
 import { ClusterRefused, isConditionMet, waitForCondition } from '../../../platform/wait-for-condition.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
@@ -17,10 +18,10 @@ import {
   readReplication,
   replicationText,
 } from '../replication.ts';
-import type { InitDeps, Step } from './step.ts';
+import { checkStep, type InitDeps, type Step } from './step.ts';
 
 /** Cassandra creates its default superuser some time after the first node is up. */
-const FIRST_LOGIN_TIMEOUT_MS = 180_000;
+const FIRST_LOGIN_TIMEOUT_MS = 3 * MINUTE_MS;
 
 /** The suggested fix when a keyspace's replication differs from the plan. */
 export const REPLICATION_MISMATCH_FIX =
@@ -33,45 +34,65 @@ type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
  * is added that the replication settings do not cover.
  */
 export function replicationUnchangedStep({ plan, sessions }: Deps): Step {
-  return {
+  return checkStep({
     name: 'replication as planned, if the ring is there',
     title: 'check the replication of an existing cluster',
-    isDone: async () => {
-      const session = await sessions.asOperator().catch((error: unknown) => {
-        if (error instanceof LoginRefused || error instanceof StoreUnavailable) return undefined;
-        throw error;
-      });
+    check: async () => {
+      const session = await tryOperatorLogin(sessions);
+      // A new or stopped cluster cannot be checked yet. `verifyTopologyStep` checks it once its nodes are up.
       if (session !== undefined) await assertReplication(session, plan);
-      return true;
     },
-    run: async () => undefined,
-  };
+  });
 }
 
-/** Once all nodes are up, waits until a login works, node locations match the plan and the schema is in agreement. */
-export function verifyTopologyStep({ plan, sessions, clock }: Deps): Step {
-  const nodes = plan.nodes.map(({ address }) => address);
-  const check = async () => {
-    const session = await sessions.asSuperuser();
-    await assertLocations(session, plan);
-    const [tokenless] = await nodesWithoutTokens(session);
-    if (tokenless !== undefined) throw new Error(`the node at ${tokenless} owns no tokens`);
-    await assertReplication(session, plan);
-    await awaitAgreement(session, { nodes, ...clock, agreementTimeoutMs: 0 });
+/**
+ * Waits until the started nodes form the planned cluster. The step changes nothing: a cluster that is still settling
+ * passes after a while, and one that contradicts the plan is refused at once.
+ */
+export function verifyTopologyStep(deps: Deps): Step {
+  const { clock } = deps;
+  // `waitForCondition` takes undefined as success, and any error except ClusterRefused as a reason to keep waiting.
+  const checkTopology = async () => {
+    await assertTopology(deps);
     return undefined;
   };
   return {
     name: 'data centres and racks as planned, one schema',
     title: 'check data centers, racks and schema agreement',
-    isDone: () => isConditionMet(check),
-    run: (onWaiting) =>
-      waitForCondition(
-        { what: 'verify the cluster topology', timeoutMs: FIRST_LOGIN_TIMEOUT_MS, clock, onWaiting },
-        check,
-      ),
+    isDone: () => isConditionMet(checkTopology),
+    run: (onWaiting) => {
+      const waitOptions = { what: 'verify the cluster topology', timeoutMs: FIRST_LOGIN_TIMEOUT_MS, clock, onWaiting };
+      return waitForCondition(waitOptions, checkTopology);
+    },
   };
 }
 
+/** @returns undefined if no node responds, or if the cluster rejects the login, as it does before the role exists. */
+async function tryOperatorLogin(sessions: Deps['sessions']): Promise<CqlSession | undefined> {
+  try {
+    return await sessions.asOperator();
+  } catch (error) {
+    if (error instanceof LoginRefused || error instanceof StoreUnavailable) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * @throws ClusterRefused if a node's location or a keyspace's replication differs from the plan.
+ * @throws Error if the cluster is not ready yet: the login fails, a node owns no tokens, or schema versions differ.
+ */
+async function assertTopology({ plan, sessions, clock }: Deps): Promise<void> {
+  const session = await sessions.asSuperuser();
+  await assertLocations(session, plan);
+  const [addressWithoutTokens] = await nodesWithoutTokens(session);
+  if (addressWithoutTokens !== undefined) throw new Error(`the node at ${addressWithoutTokens} owns no tokens`);
+  await assertReplication(session, plan);
+  const nodes = plan.nodes.map(({ address }) => address);
+  // A timeout of 0 compares the schema versions once, because the caller does the waiting.
+  await awaitAgreement(session, { nodes, ...clock, agreementTimeoutMs: 0 });
+}
+
+/** Checks that the nodes are in their planned data centers and racks. */
 async function assertLocations(session: CqlSession, plan: ClusterPlan): Promise<void> {
   const [locationError] = await findLocationErrors(session, plan);
   if (locationError !== undefined) throw new ClusterRefused(`${locationError.what}: ${locationError.remedy}`);
@@ -82,19 +103,20 @@ async function assertReplication(session: CqlSession, plan: ClusterPlan): Promis
   await assertKeyspaceReplication(session, 'system_auth', systemReplication(plan));
 }
 
-/**
- * Whether init must leave a keyspace's replication unchanged, because new replicas would serve reads before they have
- * data.
- */
-export function isReplicationFixed(keyspace: string, actual: KeyspaceReplication | undefined): boolean {
-  const storesData = keyspace === 'system_auth' || KEYSPACES.some((name) => name === keyspace);
-  return storesData && actual !== undefined && actual.strategy !== 'simple';
-}
-
 async function assertKeyspaceReplication(session: CqlSession, keyspace: string, expected: Replication): Promise<void> {
   const actual = await readReplication(session, keyspace);
   if (!isReplicationFixed(keyspace, actual) || matchesReplication(actual, expected)) return;
   throw new ClusterRefused(
     `keyspace ${keyspace} ${describeReplication(actual)}, expected ${replicationText(expected)}: ${REPLICATION_MISMATCH_FIX}`,
   );
+}
+
+/**
+ * Whether init must leave a keyspace's replication unchanged, because new replicas would serve reads before they have
+ * data. A keyspace that is missing or still uses SimpleStrategy has not been set up yet, so init may still change it.
+ */
+export function isReplicationFixed(keyspace: string, actual: KeyspaceReplication | undefined): boolean {
+  const storesData = keyspace === 'system_auth' || KEYSPACES.some((name) => name === keyspace);
+  const isSetUp = actual !== undefined && actual.strategy !== 'simple';
+  return storesData && isSetUp;
 }
