@@ -1,4 +1,7 @@
-/** Commands for the forgot-password flow: email a code, then exchange it for an account reset token. */
+/**
+ * Commands for the forgot-password flow. `sendForgotCode` emails a link that holds a forgot token and a code.
+ * `verifyForgotCode` exchanges the two for a reset token, with which `resetAccount` later sets the new password.
+ */
 
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
@@ -27,81 +30,58 @@ const KIND = 'passwordForgotToken';
  */
 const MAX_RESEND_AGE_MS = TOKEN_LIFETIME_MS[KIND] / 2;
 
+type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' | 'verifyForgotCode'>;
 type MailRequest = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
-interface Exchange extends Pick<MailRequest, 'request'> {
+
+/** The contents of the emailed link. */
+interface ResetLink {
+  /** The forgot token. */
+  readonly token: Hex;
+  readonly code: Hex;
+  readonly createdAt: number;
+}
+
+interface ExchangeOptions {
+  /** The email address as the user typed it. Null if an older release issued the forgot token. */
   readonly typedEmail: string | null;
-  /** Spends one of the forgot token's tries instead of the token, if it has any left. The reset revokes it. */
+  readonly request: CommandInput<'verifyForgotCode'>['request'];
+  /**
+   * Whether the emailed link should still work after the exchange. The reset page asks for this, so that it can get
+   * another reset token if a response is lost or the first token expires.
+   */
   readonly keepsLink: boolean;
 }
-type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' | 'verifyForgotCode'>;
 
 export function createPasswordForgot(context: CommandContext): ForgotCommands {
   const { store, keyring, now } = context;
-
-  /** @returns false if the email could not be queued */
-  const sendResetEmail = (
-    account: AccountRecord,
-    { token, code, createdAt, mail, request }: { token: Hex; code: Hex; createdAt: number } & MailRequest,
-  ): Promise<boolean> => {
-    const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-    const resetMail = { kind: 'reset-password', to: account.email, token, code, context: mailContext } as const;
-    return tryQueueEmail(context, resetMail, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
-  };
-
-  /** Exchanges a forgot token, whose emailed code was correct, for a reset token. */
-  const exchangeToken = async (
-    { token, account: owner }: LiveToken<OneTimeTokenRecord>,
-    { typedEmail, request, keepsLink }: Exchange,
-  ): Promise<CommandOutcome<'verifyForgotCode'>> => {
-    // A stale row could lack the recovery key, and the page would then replace kB without asking for it.
-    const account = await store.confirmedAccount(owner, request);
-    if (account?.generation !== owner.generation) return { outcome: 'invalid-token' };
-    const security = openSecurity(account, keyring);
-    if (security.suspendedAt !== undefined) return { outcome: 'suspended' };
-    // With a second factor, the account must not change before the reset token has passed it.
-    const hasTotp = security.secondFactor !== undefined;
-    // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token to
-    // retry.
-    const current = hasTotp ? account : await verifyAndUnlock(context, account);
-    if (current === undefined) return { outcome: 'invalid-token' };
-    const isRevoked = current.generation !== token.generation;
-    if (!isRevoked && !(await useForgotToken(context, token, { keepsLink }))) return { outcome: 'invalid-token' };
-    const accountResetToken = await issuePasswordSetToken(context, current, { kind: 'accountResetToken', typedEmail });
-    const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
-    return {
-      outcome: 'verified',
-      accountResetToken,
-      ...(hasTotp && { hasTotp }),
-      ...(hasRecoveryKey && { hasRecoveryKey }),
-    };
-  };
 
   return {
     sendForgotCode: async ({ email, mail, request }) => {
       const account = await findAccountByAddress(store, email, request);
       if (account === undefined) return { outcome: 'unknown-account' };
       auditAccount(account.uid);
-      const { token, code, createdAt } = await issueForgotToken(context, account, email);
-      if (!(await sendResetEmail(account, { token, code, createdAt, mail, request })))
-        return { outcome: 'mail-unavailable' };
-      const ttl = ttlSeconds(KIND, { createdAt }, now());
-      return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries: FORGOT_CODE_TRIES };
+      const link = await issueForgotToken(context, account, email);
+      const isQueued = await queueResetEmail(context, account, link, { mail, request });
+      if (!isQueued) return { outcome: 'mail-unavailable' };
+      const ttl = ttlSeconds(KIND, link, now());
+      return { outcome: 'sent', passwordForgotToken: link.token, ttlSeconds: ttl, tries: FORGOT_CODE_TRIES };
     },
 
     resendForgotCode: async ({ proof, mail, request }) => {
       const auth = await authenticateOneTimeToken(context, 'resendForgotCode', { kind: KIND, proof, request });
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { account } = auth;
-      const stored = { ...auth.token, ...decryptForgotPayload(auth.token, keyring) };
-      const isOld = now() - stored.createdAt > MAX_RESEND_AGE_MS;
-      const { token, code, createdAt } = isOld
-        ? await issueForgotToken(context, account, stored.typedEmail ?? account.email)
-        : stored;
-      if (!(await sendResetEmail(account, { token, code, createdAt, mail, request })))
-        return { outcome: 'mail-unavailable' };
-      const ttl = ttlSeconds(KIND, { createdAt }, now());
-      const tries = isOld ? FORGOT_CODE_TRIES : stored.triesLeft;
-      return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries };
+      const { createdAt, triesLeft } = auth.token;
+      const { token, code, typedEmail } = decryptForgotPayload(auth.token, keyring);
+      const needsNewLink = now() - createdAt > MAX_RESEND_AGE_MS;
+      const link: ResetLink = needsNewLink
+        ? await issueForgotToken(context, account, typedEmail ?? account.email)
+        : { token, code, createdAt };
+      const isQueued = await queueResetEmail(context, account, link, { mail, request });
+      if (!isQueued) return { outcome: 'mail-unavailable' };
+      const ttl = ttlSeconds(KIND, link, now());
+      const tries = needsNewLink ? FORGOT_CODE_TRIES : triesLeft;
+      return { outcome: 'sent', passwordForgotToken: link.token, ttlSeconds: ttl, tries };
     },
 
     verifyForgotCode: async ({ proof, code, request }) => {
@@ -109,40 +89,121 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token } = auth;
       const payload = decryptForgotPayload(token, keyring);
+      // Anyone can request a forgot token for an address. Only the code proves that the caller can read its mailbox.
       if (!sameCode(payload.code, code)) {
         const updated = await store.spendTry(token.storedId);
         if (updated === undefined) return { outcome: 'invalid-token' };
         return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, now()) };
       }
       // The option is read from the signed URL, because older dbwriters reject unknown input fields.
-      const keepsLink = new URLSearchParams(proof.path.split('?')[1]).get('keep') === 'true';
-      return exchangeToken(auth, { typedEmail: payload.typedEmail, request, keepsLink });
+      const query = new URLSearchParams(proof.path.split('?')[1]);
+      const keepsLink = query.get('keep') === 'true';
+      return exchangeForResetToken(context, auth, { typedEmail: payload.typedEmail, request, keepsLink });
     },
   };
 }
 
-/** @returns false if the token is no longer valid */
-async function useForgotToken(
-  { store, now }: CommandContext,
-  { storedId, triesLeft }: OneTimeTokenRecord,
-  { keepsLink }: Pick<Exchange, 'keepsLink'>,
+/** @returns false if the email could not be queued */
+function queueResetEmail(
+  context: CommandContext,
+  account: AccountRecord,
+  { token, code, createdAt }: ResetLink,
+  { mail, request }: MailRequest,
 ): Promise<boolean> {
-  if (keepsLink && triesLeft > 0) return (await store.spendTry(storedId)) !== undefined;
-  return store.takeOneTimeToken(KIND, storedId, { deadAt: now() });
-}
-
-/** @returns the account, or undefined if it was replaced or got a new password meanwhile */
-async function verifyAndUnlock(context: CommandContext, seen: SealedAccountRecord): Promise<AccountRecord | undefined> {
-  const account = seen.verified ? seen : await revokeSignUpPassword(context, seen);
-  if (account === undefined) return undefined;
-  const events = verificationEvents(account, context.now());
-  const outcome = await context.store.markVerified(account, { unlock: true, events });
-  return outcome === 'unknown-account' ? undefined : account;
+  const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+  const resetMail = { kind: 'reset-password', to: account.email, token, code, context: mailContext } as const;
+  return tryQueueEmail(context, resetMail, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
 }
 
 /**
- * Revokes the password and all tokens of an unverified account, because an attacker may have signed up with the address.
- * No data is lost: such an account has never given out its keys. If callers race, one gets the updated account.
+ * Exchanges a forgot token, whose emailed code was correct, for a reset token. The steps are separate reads and writes,
+ * and any of them can fail or race with another request, so the flow is secure only in this order.
+ *
+ * An account's generation increases with each new password, which revokes all tokens of earlier generations.
+ */
+async function exchangeForResetToken(
+  context: CommandContext,
+  auth: LiveToken<OneTimeTokenRecord>,
+  { typedEmail, request, keepsLink }: ExchangeOptions,
+): Promise<CommandOutcome<'verifyForgotCode'>> {
+  const forgotToken = auth.token;
+
+  // 1. Read the account again with global consistency, because this region's copy may be stale. A stale copy could lack
+  // the recovery key. The reset page would then not ask for it, and would replace kB, the key to the user's Sync data.
+  const account = await context.store.confirmedAccount(auth.account, request);
+  if (account?.generation !== auth.account.generation) return { outcome: 'invalid-token' };
+
+  // 2. Refuse a suspended account before anything is written.
+  const security = openSecurity(account, context.keyring);
+  if (security.suspendedAt !== undefined) return { outcome: 'suspended' };
+
+  // 3. Verify and unlock the account, unless it has a second factor. Access to the mailbox alone must not change such
+  // an account, so `resetAccount` does this later, once the user has passed the second factor.
+  const hasTotp = security.secondFactor !== undefined;
+  const currentAccount = hasTotp ? account : await verifyAndUnlock(context, account);
+  if (currentAccount === undefined) return { outcome: 'invalid-token' };
+
+  // 4. Redeem the forgot token. This follows step 3, which fails during a partition between regions: the user then
+  // needs the token to retry. If step 3 revoked the sign-up password, it revoked this token too, and only one of any
+  // racing requests has come this far.
+  const isAlreadyRevoked = currentAccount.generation !== forgotToken.generation;
+  if (!isAlreadyRevoked) {
+    const isRedeemed = await redeemForgotToken(context, forgotToken, { keepsLink });
+    if (!isRedeemed) return { outcome: 'invalid-token' };
+  }
+
+  // 5. Issue the reset token last, so that a request that lost the race for the forgot token gets none.
+  const accountResetToken = await issuePasswordSetToken(context, currentAccount, {
+    kind: 'accountResetToken',
+    typedEmail,
+  });
+  const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
+  return {
+    outcome: 'verified',
+    accountResetToken,
+    // Each flag is omitted unless it is true, because older webheads reject unknown fields.
+    ...(hasTotp && { hasTotp }),
+    ...(hasRecoveryKey && { hasRecoveryKey }),
+  };
+}
+
+/**
+ * Consumes the forgot token. With `keepsLink`, a token that has tries left only loses one of them. It then stays valid
+ * until it expires or the new password revokes it.
+ * @returns false if the token is no longer valid
+ */
+async function redeemForgotToken(
+  { store, now }: CommandContext,
+  { storedId, triesLeft }: OneTimeTokenRecord,
+  { keepsLink }: Pick<ExchangeOptions, 'keepsLink'>,
+): Promise<boolean> {
+  if (keepsLink && triesLeft > 0) {
+    const updated = await store.spendTry(storedId);
+    return updated !== undefined;
+  }
+  return store.takeOneTimeToken(KIND, storedId, { deadAt: now() });
+}
+
+/**
+ * Marks the email address as verified, and unlocks the account.
+ * @returns the account, or undefined if it was replaced or got a new password meanwhile
+ */
+async function verifyAndUnlock(
+  context: CommandContext,
+  account: SealedAccountRecord,
+): Promise<AccountRecord | undefined> {
+  // An attacker may have signed up with this address. Revoke that password first, or it would open a verified account.
+  const currentAccount = account.verified ? account : await revokeSignUpPassword(context, account);
+  if (currentAccount === undefined) return undefined;
+  const events = verificationEvents(currentAccount, context.now());
+  const outcome = await context.store.markVerified(currentAccount, { unlock: true, events });
+  return outcome === 'unknown-account' ? undefined : currentAccount;
+}
+
+/**
+ * Revokes the password and all tokens of an unverified account. No data is lost, because such an account has never
+ * given out its keys.
+ * @returns the updated account, or undefined if another request changed the password first
  */
 async function revokeSignUpPassword(
   context: CommandContext,
@@ -150,18 +211,21 @@ async function revokeSignUpPassword(
 ): Promise<AccountRecord | undefined> {
   const { uid, keysChangedAt } = account;
   const generation = nextGeneration(context.now(), account.generation);
-  const sealedSecrets = encryptSecrets(decryptSecrets(account, context.keyring), { uid, generation }, context);
-  const password = {
+  // The encrypted secrets are bound to the generation, so they must be encrypted again for the new one.
+  const secrets = decryptSecrets(account, context.keyring);
+  const sealedSecrets = encryptSecrets(secrets, { uid, generation }, context);
+  const revokedPassword = {
     generation,
     keysChangedAt,
     verifierVersion: 1,
+    // This salt marks the password as invalid until the user resets it.
     authSalt: FORCED_RESET_SALT,
     sealedSecrets,
   } as const;
   const outcome = await context.store.setPassword(account, {
     seenGeneration: account.generation,
-    password,
+    password: revokedPassword,
     events: [],
   });
-  return outcome === 'set' ? { ...account, ...password } : undefined;
+  return outcome === 'set' ? { ...account, ...revokedPassword } : undefined;
 }
