@@ -2,153 +2,195 @@
 
 import { expect, test } from '@jest/globals';
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
+import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { Admission } from '../../../../app/cassandra/node/configuration/admit.ts';
+import type { ClusterLock } from '../../../../cli/cassandra/ring/lock.ts';
 import { type ReplaceContext, replaceNode } from '../../../../cli/cassandra/ring/replace/replace.ts';
 import { stubNodeHosts } from '../../../support/cli/stub-node-hosts.ts';
 import { PLAN, simulateCluster } from './simulated-ring.ts';
 
-const [, NODE] = PLAN.nodes;
+/** The tests replace ring-2. The other nodes in its data center are ring-1 and ring-3. */
+const NODE_INDEX = 1;
+const NODE = PLAN.nodes[NODE_INDEX] as PlannedNode;
 
-interface Lost {
-  /** The volume's state, or undefined if the instance does not respond. */
-  volume: Admission | undefined;
-  newVolume?: boolean;
-  /** The previous run's resume state. */
-  left?: string;
-  /** Names of peers that are down. */
-  away?: readonly string[];
-  seed?: boolean;
+/** The state of the node's volume, or `unreachable` if its instance does not respond. */
+type VolumeState = Admission | 'unreachable';
+
+interface Scenario {
+  readonly volume: VolumeState;
+  /** Whether the operator passes `--new-volume`. @default false */
+  readonly newVolume?: boolean;
+  /** The resume state that an interrupted run left in the lock. @default - none */
+  readonly previousState?: string;
+  /** The names of other nodes that are down. @default - none */
+  readonly downPeers?: readonly string[];
+  /** Whether the replaced node is a seed. @default true */
+  readonly isSeed?: boolean;
 }
 
-/** @returns the actions in order, the outcome and the recorded states. */
-async function replace({ volume, newVolume = false, left, away = [], seed = true }: Lost) {
-  if (NODE === undefined) throw new RangeError('the plan has no second node');
-  const ring = simulateCluster();
-  for (const name of away) ring.stateOf({ name }).awayUntil = Number.POSITIVE_INFINITY;
-  const did: string[] = [];
-  let held = volume;
-  const lose = () => Object.assign(ring.stateOf(NODE), { awayUntil: Number.POSITIVE_INFINITY });
-  if (volume !== 'has-rows') lose();
-  const admit: ClusterHosts['admit'] = async (_node, mode) => {
-    if (held === undefined) throw new Error('the instance is not responding');
-    if (held !== 'empty' || mode === undefined) return held;
-    did.push(`admit as ${mode}`);
-    held = 'has-rows';
-    ring.stateOf(NODE).awayUntil = 0;
+interface Result {
+  /** The changes that the command made to the cluster, in order. */
+  readonly actions: readonly string[];
+  /** `done`, or the message of the command's error. */
+  readonly outcome: string;
+  /** The resume states that the command stored in the lock, in order. */
+  readonly recordedStates: readonly string[];
+}
+
+/** Simulates the cluster's hosts, and logs each change to them in `actions`. Streaming and repairs finish at once. */
+function simulateHosts({ volume, downPeers = [] }: Scenario) {
+  const cluster = simulateCluster();
+  const actions: string[] = [];
+  let volumeState = volume;
+
+  const stopNode = (name: string) => {
+    cluster.stateOf({ name }).awayUntil = Number.POSITIVE_INFINITY;
+  };
+  const startNode = (name: string) => {
+    cluster.stateOf({ name }).awayUntil = 0;
+  };
+  for (const name of downPeers) stopNode(name);
+  // Cassandra runs only on a volume that has data.
+  if (volumeState !== 'has-rows') stopNode(NODE.name);
+
+  /** With a join mode, this starts Cassandra on an empty volume. Otherwise it only reports the volume's state. */
+  const admit: ClusterHosts['admit'] = async (_node, joinMode) => {
+    if (volumeState === 'unreachable') throw new Error('the instance is not responding');
+    if (volumeState !== 'empty' || joinMode === undefined) return volumeState;
+    actions.push(`admit as ${joinMode}`);
+    volumeState = 'has-rows';
+    startNode(NODE.name);
     return 'admitted';
   };
-  const giveVolume = async () => {
-    lose();
-    did.push('new volume');
-    held = 'empty';
+
+  const newVolume: ClusterHosts['newVolume'] = async () => {
+    stopNode(NODE.name);
+    actions.push('new volume');
+    volumeState = 'empty';
   };
-  const hosts: ClusterHosts = {
-    ...stubNodeHosts(
-      {
-        status: async (node) => ({ ...(await ring.hosts.runCommand(node, 'status')), keyspaces: ['picl'] }),
-        overview: (node) => ring.hosts.runCommand(node, 'overview'),
-        'repair-begin': async ({ name }, { ranges, withoutAway = false }) => {
-          did.push(`repair ${ranges} of ${name}${withoutAway ? ' without it' : ''}`);
-          return { number: 1 };
-        },
-        'repair-look': async () => ({ state: 'done' }),
-        'repair-note': async () => ({}),
-        'extra-seed': async ({ name }, { address = 'none' }) => {
-          if (name !== 'ring-1') throw new Error('unknown command');
-          did.push(`extra seed ${address}`);
-          return { seeds: [] };
-        },
+
+  const hosts = stubNodeHosts(
+    {
+      status: async (node) => {
+        const status = await cluster.hosts.runCommand(node, 'status');
+        return { ...status, keyspaces: ['picl'] };
       },
-      { admit, newVolume: giveVolume, describeInstance: ring.hosts.describeInstance },
-    ),
-  };
-  const recorded: string[] = [];
-  const lock = {
-    previousState: left,
-    record: async (work: string) => void recorded.push(work),
+      overview: (node) => cluster.hosts.runCommand(node, 'overview'),
+      'repair-begin': async ({ name }, { ranges, withoutAway = false }) => {
+        const suffix = withoutAway ? ', skipping down nodes' : '';
+        actions.push(`repair ${ranges} ranges of ${name}${suffix}`);
+        return { number: 1 };
+      },
+      'repair-look': async () => ({ state: 'done' }),
+      'repair-note': async () => ({}),
+      'extra-seed': async ({ name }, { address = 'none' }) => {
+        // All nodes except ring-1 run an older release, which lacks this command.
+        if (name !== 'ring-1') throw new Error('unknown command');
+        actions.push(`extra seed ${address}`);
+        return { seeds: [] };
+      },
+    },
+    { admit, newVolume, describeInstance: cluster.hosts.describeInstance },
+  );
+  return { hosts, clock: cluster.clock, actions };
+}
+
+/** Runs `ring replace` for ring-2 on simulated hosts. */
+async function runReplace(scenario: Scenario): Promise<Result> {
+  const { newVolume = false, previousState, isSeed = true } = scenario;
+  const { hosts, clock, actions } = simulateHosts(scenario);
+  const recordedStates: string[] = [];
+  const lock: ClusterLock = {
+    previousState,
+    record: async (state) => {
+      recordedStates.push(state);
+    },
     release: async () => undefined,
   };
-  const node = { ...NODE, seed };
+  const node = { ...NODE, seed: isSeed };
   const context: ReplaceContext = {
-    ...{ plan: { ...PLAN, nodes: PLAN.nodes.with(1, node) }, node, newVolume, hosts, lock, clock: ring.clock },
-    ...{ session: { read: async () => [] }, onProgress: () => undefined },
+    plan: { ...PLAN, nodes: PLAN.nodes.with(NODE_INDEX, node) },
+    node,
+    newVolume,
+    hosts,
+    lock,
+    clock,
+    session: { read: async () => [] },
+    onProgress: () => undefined,
   };
-  const ended = await replaceNode(context).then(
+  const outcome = await replaceNode(context).then(
     () => 'done',
     (error: Error) => error.message,
   );
-  return { did, ended, recorded };
+  return { actions, outcome, recordedStates };
 }
 
 test('repairs the peers, streams, then repairs the node', async () => {
-  expect(await replace({ volume: 'empty' })).toEqual({
-    did: [
-      ...['repair own of ring-1 without it', 'repair own of ring-3 without it'],
-      ...['admit as replace', 'repair own of ring-2'],
+  expect(await runReplace({ volume: 'empty' })).toEqual({
+    actions: [
+      'repair own ranges of ring-1, skipping down nodes',
+      'repair own ranges of ring-3, skipping down nodes',
+      'admit as replace',
+      'repair own ranges of ring-2',
     ],
-    ended: 'done',
-    recorded: ['replace:pre-repair:ring-2', 'replace:streaming:ring-2', 'replace:post-repair:ring-2', ''],
+    outcome: 'done',
+    // The empty state at the end means that there is nothing left to resume.
+    recordedStates: ['replace:pre-repair:ring-2', 'replace:streaming:ring-2', 'replace:post-repair:ring-2', ''],
   });
 });
 
+// The second state is how older releases wrote the first.
 test.each(['replace:streaming:ring-2', 'ring replace ring-2: takes its rows'])(
   'resumes from "%s" even if the node has joined since',
-  async (left) => {
-    const { did, ended } = await replace({ volume: 'has-rows', left });
-    expect({ did, ended }).toEqual({ did: ['repair own of ring-2'], ended: 'done' });
+  async (previousState) => {
+    const { actions, outcome } = await runReplace({ volume: 'has-rows', previousState });
+    expect(outcome).toBe('done');
+    expect(actions).toEqual(['repair own ranges of ring-2']);
   },
 );
 
 test.each([
-  ['empty', false, 'repair own of ring-1 without it'],
-  [undefined, true, 'new volume'],
-] as const)('ignores the resume state if the volume is %s again', async (volume, newVolume, first) => {
-  const { did, ended } = await replace({
-    volume,
-    newVolume,
-    left: 'replace:post-repair:ring-2',
-  });
-  expect({ first: did[0], last: did.slice(-2), ended }).toEqual({
-    first,
-    last: ['admit as replace', 'repair own of ring-2'],
-    ended: 'done',
-  });
+  { volume: 'empty', newVolume: false, firstAction: 'repair own ranges of ring-1, skipping down nodes' },
+  { volume: 'unreachable', newVolume: true, firstAction: 'new volume' },
+] as const)('ignores the resume state if the volume is $volume again', async ({ volume, newVolume, firstAction }) => {
+  const { actions, outcome } = await runReplace({ volume, newVolume, previousState: 'replace:post-repair:ring-2' });
+  expect(outcome).toBe('done');
+  expect(actions[0]).toBe(firstAction);
+  expect(actions.slice(-2)).toEqual(['admit as replace', 'repair own ranges of ring-2']);
 });
 
 test.each([
   ['has data', 'has-rows', 'ring-2 still has data; pass --new-volume to replace the volume anyway'],
   [
     'does not respond',
-    undefined,
+    'unreachable',
     'cannot inspect the volume of ring-2: the instance is not responding; pass --new-volume to replace the volume anyway',
   ],
-] as const)('requires --new-volume for a node that %s', async (_what, volume, why) => {
-  expect(await replace({ volume })).toEqual({ did: [], ended: why, recorded: [] });
-  const { did, ended } = await replace({ volume, newVolume: true });
-  expect(ended).toBe('done');
+] as const)('requires --new-volume for a node that %s', async (_description, volume, refusal) => {
+  expect(await runReplace({ volume })).toEqual({ actions: [], outcome: refusal, recordedStates: [] });
+
+  const { actions, outcome } = await runReplace({ volume, newVolume: true });
+  expect(outcome).toBe('done');
   // The repair runs only after the node has stopped accepting writes.
-  expect(did.slice(0, 4)).toEqual([
+  expect(actions.slice(0, 4)).toEqual([
     'new volume',
-    'repair own of ring-1 without it',
-    'repair own of ring-3 without it',
+    'repair own ranges of ring-1, skipping down nodes',
+    'repair own ranges of ring-3, skipping down nodes',
     'admit as replace',
   ]);
 });
 
 test('does nothing while another node is down', async () => {
-  const { did, ended } = await replace({ volume: 'empty', away: ['ring-3'] });
-  expect(did).toEqual([]);
-  expect(ended).toMatch(
+  const { actions, outcome } = await runReplace({ volume: 'empty', downPeers: ['ring-3'] });
+  expect(actions).toEqual([]);
+  expect(outcome).toMatch(
     /^the other nodes must supply the data of ring-2, but some are unhealthy: .*ring-3: Cassandra does not/,
   );
 });
 
 test('peers treat a non-seed as a seed while it joins, even if some run an older release', async () => {
-  const { did, ended } = await replace({ volume: 'empty', seed: false });
-  expect(did.filter((action) => !action.startsWith('repair'))).toEqual([
-    `extra seed ${NODE?.address}`,
-    'admit as replace',
-    'extra seed none',
-  ]);
-  expect(ended).toBe('done');
+  const { actions, outcome } = await runReplace({ volume: 'empty', isSeed: false });
+  expect(outcome).toBe('done');
+  const actionsWithoutRepairs = actions.filter((action) => !action.startsWith('repair'));
+  expect(actionsWithoutRepairs).toEqual(['extra seed 10.0.0.2', 'admit as replace', 'extra seed none']);
 });
