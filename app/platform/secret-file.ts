@@ -1,8 +1,8 @@
 /** Checks the permissions of secret files and writes them atomically. */
 
-import { randomBytes } from 'node:crypto';
-import { type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, lstat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { writeFileAtomically } from './atomic-file.ts';
 import { isRoot, ownerOfFolder } from './file-owner.ts';
 
 /**
@@ -18,31 +18,17 @@ export function isSecretMode(mode: number): boolean {
  * @param options with `replace: false`, an existing file is left unchanged and the call fails with EEXIST.
  */
 export async function writeSecretFile(path: string, text: string, { replace }: { replace: boolean }): Promise<void> {
-  const temporary = `${path}.${randomBytes(6).toString('hex')}.new`;
-  const file = await open(temporary, 'wx', 0o600);
+  const setAccess = async (file: FileHandle) => {
+    if (isRoot()) await preserveAccess(file, path);
+  };
   try {
-    try {
-      if (isRoot()) await preserveAccess(file, path);
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    if (replace) await rename(temporary, path);
-    else await link(temporary, path);
+    await writeFileAtomically(path, text, { mode: 0o600, setAccess, replace });
   } catch (error) {
-    // Add the path, which file handle errors such as ENOSPC lack.
-    throw Object.assign(error as Error, { path });
-  } finally {
-    await rm(temporary, { force: true });
+    const fileError = error as NodeJS.ErrnoException;
+    // Add the path, which file handle errors such as ENOSPC lack. An error of `open` names what it could not open.
+    if (fileError.syscall !== 'open') fileError.path = path;
+    throw fileError;
   }
-  await flushFolder(dirname(path));
-}
-
-/** Makes the folder's new and renamed entries survive a crash of the host. */
-export async function flushFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  await folder.sync().finally(() => folder.close());
 }
 
 /**

@@ -3,8 +3,9 @@
  * describe each AMI's release. The output is formatted for readable diffs.
  */
 
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFileSync } from '../../app/platform/atomic-file.ts';
 import { type RecordedImage, withoutPlaceholders } from '../../regions/baked-images.ts';
 import {
   FIRST_RELEASE,
@@ -79,8 +80,7 @@ function releaseFile(root: string, id: string): string {
 /** Replaces a file atomically. */
 function replaceFile(file: string, text: string): void {
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(`${file}.new`, text);
-  renameSync(`${file}.new`, file);
+  replaceFileSync(file, (temporary) => writeFileSync(temporary, text));
 }
 
 /**

@@ -4,9 +4,10 @@
  */
 
 import { rmSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
+import { writeFileAtomically } from '../../app/platform/atomic-file.ts';
 import { startOpenSearch } from './server.ts';
 
 const POLL_INTERVAL_MS = 1000;
@@ -28,8 +29,7 @@ await server?.stop();
 rmSync(folder, { recursive: true, force: true });
 
 async function publishResult(urlOrError: string): Promise<void> {
-  await writeFile(join(folder, 'answer.new'), urlOrError);
-  await rename(join(folder, 'answer.new'), join(folder, 'answer'));
+  await writeFileAtomically(join(folder, 'answer'), urlOrError);
 }
 
 function isAlive(pid: number): boolean {

@@ -4,9 +4,10 @@
  */
 
 import { existsSync } from 'node:fs';
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { writeFileAtomically } from '../../app/platform/atomic-file.ts';
 import { type AssembledStack, asObject } from '../../cli/topology/assembly.ts';
 import { MotoRefused } from '../moto/moto.ts';
 import type { EmulatedAccount } from './types.ts';
@@ -52,9 +53,7 @@ export async function saveSecrets({ moto, registry }: EmulatedAccount, folder: s
     });
     if (response !== undefined) values[String(declared['Name'])] = String(asObject(response as never)['SecretString']);
   }
-  const file = join(folder, 'secrets.json');
-  await writeFile(`${file}.new`, JSON.stringify(values), { mode: 0o600 });
-  await rename(`${file}.new`, file);
+  await writeFileAtomically(join(folder, 'secrets.json'), JSON.stringify(values), { mode: 0o600, isOnlyWriter: true });
 }
 
 /** Starts all nodes of an already initialized Cassandra cluster at once, as Auto Scaling does after an outage. */

@@ -6,10 +6,10 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { flushFolder } from '../../platform/atomic-file.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
 import type { Log } from '../../platform/log.ts';
-import { flushFolder } from '../../platform/secret-file.ts';
 import type { ArchiveRequest } from './backup-process.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { readHistory, type WrittenBackup, writeHistory } from './history.ts';

@@ -31,6 +31,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { flushToDisk, replaceFileSync } from '../../platform/atomic-file.ts';
 import { isRoot } from '../../platform/file-owner.ts';
 import { DATABASES, isLink, realPathOf, replacementMethod, SIDE_FILE_SUFFIXES } from './layout.ts';
 import { assertWritable, findServiceOwner, isReadOnly, makeFolder, type Owner, setOwner } from './ownership.ts';
@@ -176,15 +177,13 @@ function move(from: string, to: string): void {
 }
 
 function copyAtomically(from: string, to: string): void {
-  const temporary = `${to}.restore.new`;
   const { uid, gid, mode } = statSync(from);
-  rmSync(temporary, { force: true });
-  copyFileSync(from, temporary, constants.COPYFILE_EXCL);
-  if (isRoot()) chownSync(temporary, uid, gid);
-  chmodSync(temporary, mode & 0o660);
-  flushToDisk(temporary);
-  renameSync(temporary, to);
-  flushToDisk(dirname(to));
+  const createCopy = (temporary: string) => {
+    copyFileSync(from, temporary, constants.COPYFILE_EXCL);
+    if (isRoot()) chownSync(temporary, uid, gid);
+    chmodSync(temporary, mode & 0o660);
+  };
+  replaceFileSync(to, createCopy, '.restore.new');
 }
 
 /** Overwrites a file that cannot be renamed. The source stays until the copy is durable, so an interrupted copy is repeated. */
@@ -248,14 +247,4 @@ function linkedDatabases(folder: string): readonly string[] {
 
 function externalStagingPath(folder: string, name: string): string {
   return `${realPathOf(join(folder, name))}.restoring`;
-}
-
-/** Makes the content of a file, or the entries of a folder, durable. */
-export function flushToDisk(path: string): void {
-  const descriptor = openSync(path, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

@@ -15,7 +15,8 @@ import {
   realPathOf,
   refuseBrokenLink,
 } from '../../box/restore/layout.ts';
-import { flushToDisk, isRestoreInterrupted } from '../../box/restore/replacing.ts';
+import { isRestoreInterrupted } from '../../box/restore/replacing.ts';
+import { flushToDisk } from '../../platform/atomic-file.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';

@@ -4,9 +4,10 @@
  */
 
 import { execFile } from 'node:child_process';
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import * as z from 'zod';
+import { writeFileAtomically } from '../../platform/atomic-file.ts';
 
 const JOURNALCTL_TIMEOUT_MS = 30_000;
 /** Requesting one small field keeps the output short. journalctl always includes the cursor. */
@@ -43,8 +44,6 @@ export async function rewindJournal(file: string, { lines, folder }: { lines: nu
   );
   const oldestEntry = stdout.trim().split('\n').at(-1) ?? '';
   if (oldestEntry === '') return;
-  await writeFile(`${file}.new`, `${entrySchema.parse(JSON.parse(oldestEntry)).__CURSOR} ${REWOUND_MARKER}\n`, {
-    mode: 0o600,
-  });
-  await rename(`${file}.new`, file);
+  const rewoundCursor = entrySchema.parse(JSON.parse(oldestEntry)).__CURSOR;
+  await writeFileAtomically(file, `${rewoundCursor} ${REWOUND_MARKER}\n`, { mode: 0o600, isOnlyWriter: true });
 }

@@ -5,9 +5,10 @@
  */
 
 import { existsSync } from 'node:fs';
-import { open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { writeFileAtomically } from '../../platform/atomic-file.ts';
 
 const FILE_PREFIX = 'imfile-state:';
 const CHUNK_BYTES = 65_536;
@@ -85,8 +86,7 @@ export async function rewindPositions(folder: string, lines: number): Promise<vo
     }
     const offsets = { curr_offs: start, strt_offs: start, prev_was_nl: 0 };
     const text = JSON.stringify({ filename: segment, ...offsets, set_back: true });
-    await writeFile(`${stateFile}.new`, text, { mode: 0o600 });
-    await rename(`${stateFile}.new`, stateFile);
+    await writeFileAtomically(stateFile, text, { mode: 0o600, isOnlyWriter: true });
   }
 }
 

@@ -3,8 +3,9 @@
  * all on SIGTERM, or when the process that requested the cluster exits.
  */
 
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { replaceFileSync } from '../../../app/platform/atomic-file.ts';
 import { explain } from '../../../app/platform/explain.ts';
 import { createFifoLock } from './fifo-lock.ts';
 import { isAlive } from './process-identity.ts';
@@ -24,8 +25,7 @@ const {
   begins: initialState,
   productionDelays,
 }: SupervisorRequest = JSON.parse(readFileSync(files.request, 'utf8'));
-writeFileSync(`${files.pid}.new`, String(process.pid));
-renameSync(`${files.pid}.new`, files.pid);
+replaceFileSync(files.pid, (temporary) => writeFileSync(temporary, String(process.pid)));
 /** The slot reserves an IP address range and network namespaces on this host. */
 const slot = acquireSlot(runFolder);
 

@@ -1,9 +1,9 @@
 /** Writes configuration files atomically, readable only by the directory's owner and group. */
 
-import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { open, readFile, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeFileAtomically } from '../../../platform/atomic-file.ts';
 
 const MODE = 0o640;
 
@@ -24,29 +24,12 @@ export async function writeConfiguration(
   files: readonly Pick<RenderedFile, 'name' | 'text'>[],
 ): Promise<void> {
   const { uid, gid } = await stat(folder);
-  for (const { name, text } of files) await writeAtomically(join(folder, name), text, { uid, gid });
-  const directoryHandle = await open(folder, 'r');
-  await directoryHandle.sync().finally(() => directoryHandle.close());
-}
-
-async function writeAtomically(path: string, text: string, { uid, gid }: { uid: number; gid: number }): Promise<void> {
-  const temporary = `${path}.${randomBytes(6).toString('hex')}.new`;
-  try {
-    const file = await open(temporary, 'wx', MODE);
-    try {
-      // `open` applies the umask, which may remove the group's read permission. `chmod` sets the exact mode.
-      await file.chmod(MODE);
-      await file.chown(uid, gid);
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, path);
-  } catch (error) {
-    await rm(temporary, { force: true });
-    throw error;
-  }
+  const setAccess = async (file: FileHandle) => {
+    // The umask may have removed the group's read permission. `chmod` sets the exact mode.
+    await file.chmod(MODE);
+    await file.chown(uid, gid);
+  };
+  for (const { name, text } of files) await writeFileAtomically(join(folder, name), text, { mode: MODE, setAccess });
 }
 
 /**

@@ -3,9 +3,10 @@
  * routing settings for the health check and `keep-routes`. The other makes systemd-networkd ignore the interface.
  */
 
-import { chmod, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import * as z from 'zod';
+import { writeFileAtomically } from '../../../platform/atomic-file.ts';
 
 /** The routing settings, in the runtime directory of the systemd unit that runs `cassandra-node identity`. */
 export const ROUTE_FILE = '/run/picl-idp-ring-identity/route.json';
@@ -55,9 +56,6 @@ export async function excludeFromNetworkd(macAddress: string): Promise<void> {
  * read it.
  */
 async function writePublicFile(file: string, text: string): Promise<void> {
-  const temporary = `${file}.tmp`;
   await mkdir(dirname(file), { recursive: true });
-  await writeFile(temporary, text);
-  await chmod(temporary, 0o644);
-  await rename(temporary, file);
+  await writeFileAtomically(file, text, { setAccess: (handle) => handle.chmod(0o644), isOnlyWriter: true });
 }

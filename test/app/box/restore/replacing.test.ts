@@ -69,14 +69,17 @@ function filesBelow(...folders: readonly string[]): readonly string[] {
   return [...new Set(files)];
 }
 
-/** Makes the nth change to the file system throw. The code under test does not clean up, so this equals a kill. @returns whether it did */
+/**
+ * Makes the nth change to the file system and all later ones throw. Nothing is cleaned up then, as after a kill.
+ * @returns whether the nth change was reached
+ */
 function stoppedAt(step: number, run: () => unknown): boolean {
   let calls = 0;
   const spies = (['renameSync', 'rmSync', 'copyFileSync', 'mkdirSync'] as const).map((name) => {
     const original = fs[name] as (...parameters: unknown[]) => undefined;
     return jest.spyOn(fs, name).mockImplementation((...parameters: unknown[]) => {
       calls += 1;
-      if (calls === step) throw new Error('stopped');
+      if (calls >= step) throw new Error('stopped');
       return original(...parameters);
     });
   });
