@@ -78,6 +78,8 @@ export function policiesIn(stacks: readonly AssembledStack[]) {
     find,
     propertiesOf,
     callerOf,
+    /** Renders a template value, such as a reference, as it appears in the policies. */
+    textOf: (value: TemplateValue, stack: AssembledStack) => values.text(value, stack, referenceText),
     role: (pattern: RegExp) => callerOf(find('AWS::IAM::Role', pattern)),
     /** @param property for example `KeyPolicy`. @throws RangeError if the resource has no such policy. */
     policyOf: (resource: StackResource, property = 'PolicyDocument'): Statements => {

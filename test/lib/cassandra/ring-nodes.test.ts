@@ -5,18 +5,18 @@
 import { describe, expect, test } from '@jest/globals';
 import { readCassandraNodeConfig } from '../../../app/cassandra/node/config.ts';
 import { type AssembledStack, tagOf } from '../../../cli/topology/assembly.ts';
-import type { IamRole } from '../../../cli/topology/roles.ts';
 import { LOADTEST, PROD, type Resource, resourcesIn } from '../../support/construct-stack.ts';
+import { access, type Caller, policiesIn } from '../../support/iam.ts';
 import { OTHER_RELEASE, sharedStacks, sharedTopology, stackNamed } from '../../support/topology/assembly.ts';
 import { roleOf } from '../../support/topology/calls.ts';
-import { isAllowed } from './iam-evaluator.ts';
 
 const NODE_PART = /^RingRing(\d+)/;
 const REGIONS = [PROD, LOADTEST].flatMap((environment) => {
   const topology = sharedTopology(environment.name);
+  const iam = policiesIn(topology.stacks);
   return environment.regions.map((region) => {
     const stack = stackNamed(`${environment.name}-${region.name}-data`, topology.stacks);
-    return { environment, region: region.name, stack, topology };
+    return { environment, region: region.name, stack, topology, iam };
   });
 });
 
@@ -25,12 +25,12 @@ interface RingNode {
   readonly stack: AssembledStack;
   readonly part: (type: string) => Resource;
   readonly files: Readonly<Record<string, Readonly<Record<string, string>>>>;
-  readonly role: IamRole;
+  readonly role: Caller;
   /** Renders a template value as it appears in role statements. */
   readonly inRoles: (value: Readonly<Record<string, string | string[]>>) => string;
 }
 
-const ALL_NODES = REGIONS.flatMap(({ environment, region, stack, topology }) =>
+const ALL_NODES = REGIONS.flatMap(({ environment, region, stack, topology, iam }) =>
   topology.machines
     .filter((machines) => machines.stack.name === stack.name)
     .map((machines) => {
@@ -45,8 +45,8 @@ const ALL_NODES = REGIONS.flatMap(({ environment, region, stack, topology }) =>
           return only;
         },
         files: machines.userData.files,
-        role: roleOf(topology, machines),
-        inRoles: (value) => topology.values.text(value, stack),
+        role: iam.callerOf(roleOf(topology, machines)),
+        inRoles: (value) => iam.textOf(value, stack),
       };
       return { label: `${environment.name} ${node.name}`, environment, region, node };
     }),
@@ -170,11 +170,11 @@ describe('Cassandra node permissions', () => {
     ({ environment, region, node }) => {
       for (const { action, id, kind } of attachments(node)) {
         const resource = `arn:aws:ec2:${region}:${environment.account}:${kind}/${id}`;
-        expect(
-          isAllowed(node.role, { action, resource, context: { 'aws:ResourceTag/picl-idp:volume': machineTag(node) } }),
-        ).toBe(true);
-        const context = { 'aws:ResourceTag/picl-idp:machine': machineTag(node) };
-        expect(isAllowed(node.role, { ...instance(environment.account, region, action), context })).toBe(true);
+        const volumeTags = { 'picl-idp:volume': machineTag(node) };
+        expect(access(node.role, action, resource, { tags: volumeTags })).toBe('allowed');
+        const instance = instanceArn(environment.account, region);
+        const instanceTags = { 'picl-idp:machine': machineTag(node) };
+        expect(access(node.role, action, instance, { tags: instanceTags })).toBe('allowed');
       }
     },
   );
@@ -182,6 +182,7 @@ describe('Cassandra node permissions', () => {
   test.each(ALL_NODES)("$label cannot attach another node's resources, or attach to another instance", (place) => {
     const { environment, region, node } = place;
     const { role } = node;
+    const instance = instanceArn(environment.account, region);
     const others = ALL_NODES.map((other) => other.node).filter(
       ({ stack, name }) => stack === node.stack && name !== node.name,
     );
@@ -189,13 +190,13 @@ describe('Cassandra node permissions', () => {
     for (const other of others) {
       for (const { action, id, kind } of attachments(other)) {
         const resource = `arn:aws:ec2:${region}:${environment.account}:${kind}/${id}`;
-        const ofVolume = { 'aws:ResourceTag/picl-idp:volume': machineTag(other) };
-        expect(isAllowed(role, { action, resource, context: ofVolume })).toBe(false);
-        const context = { 'aws:ResourceTag/picl-idp:machine': machineTag(other) };
-        expect(isAllowed(role, { ...instance(environment.account, region, action), context })).toBe(false);
+        const volumeTags = { 'picl-idp:volume': machineTag(other) };
+        expect(access(role, action, resource, { tags: volumeTags })).toBe('not allowed by identity');
+        const instanceTags = { 'picl-idp:machine': machineTag(other) };
+        expect(access(role, action, instance, { tags: instanceTags })).toBe('not allowed by identity');
       }
     }
-    expect(isAllowed(role, instance(environment.account, region, 'ec2:AttachVolume'))).toBe(false);
+    expect(access(role, 'ec2:AttachVolume', instance, { tags: {} })).toBe('not allowed by identity');
   });
 
   test.each(ALL_NODES)(
@@ -203,8 +204,7 @@ describe('Cassandra node permissions', () => {
     ({ environment, region, node }) => {
       const arn = (name: string) =>
         `arn:aws:secretsmanager:${region}:${environment.account}:secret:picl-idp/${environment.name}/${name}-AbCdEf`;
-      const reads = (name: string) =>
-        isAllowed(node.role, { action: 'secretsmanager:GetSecretValue', resource: arn(name) });
+      const reads = (name: string) => access(node.role, 'secretsmanager:GetSecretValue', arn(name)) === 'allowed';
       expect(reads(`ring-node/${node.name}`)).toBe(true);
       const others = ALL_NODES.map((other) => other.node.name).filter((name) => name !== node.name);
       const forbidden = [...others.map((name) => `ring-node/${name}`), 'ring-authority/nodes', 'ring-role/operator'];
@@ -215,13 +215,13 @@ describe('Cassandra node permissions', () => {
   test.each(ALL_NODES)('$label can use the KMS key only through EC2', ({ region, node }) => {
     const [key] = resourcesIn(node.stack, 'AWS::KMS::Key');
     const resource = node.inRoles({ 'Fn::GetAtt': [key?.id ?? '', 'Arn'] });
-    const grants = (context: Record<string, string>) =>
-      isAllowed(node.role, { action: 'kms:CreateGrant', resource, context });
-    const throughEc2 = { 'kms:ViaService': `ec2.${region}.amazonaws.com` };
-    expect(grants({ ...throughEc2, 'kms:GrantIsForAWSResource': 'true' })).toBe(true);
-    expect(grants(throughEc2)).toBe(false);
-    expect(grants({ 'kms:GrantIsForAWSResource': 'true' })).toBe(false);
-    expect(isAllowed(node.role, { action: 'kms:Decrypt', resource, context: throughEc2 })).toBe(false);
+    const throughEc2 = { 'kms:ViaService': `ec2.${region}.amazonaws.com`, 'kms:GrantIsForAWSResource': 'true' };
+    const grant = (context: Record<string, string | undefined>) =>
+      access(node.role, 'kms:CreateGrant', resource, { context });
+    expect(grant(throughEc2)).toBe('allowed');
+    expect(grant({ ...throughEc2, 'kms:GrantIsForAWSResource': undefined })).toBe('not allowed by identity');
+    expect(grant({ ...throughEc2, 'kms:ViaService': undefined })).toBe('not allowed by identity');
+    expect(access(node.role, 'kms:Decrypt', resource, { context: throughEc2 })).toBe('not allowed by identity');
   });
 });
 
@@ -285,8 +285,8 @@ function attachments({ part, inRoles }: RingNode) {
   ];
 }
 
-function instance(account: string, region: string, action: string) {
-  return { action, resource: `arn:aws:ec2:${region}:${account}:instance/i-0123456789abcdef0` };
+function instanceArn(account: string, region: string): string {
+  return `arn:aws:ec2:${region}:${account}:instance/i-0123456789abcdef0`;
 }
 
 function machineTag({ part }: RingNode): string {

@@ -5,9 +5,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { resourcesIn } from '../../support/construct-stack.ts';
+import { access, policiesIn } from '../../support/iam.ts';
 import { sharedTopology, stackNamed } from '../../support/topology/assembly.ts';
 import { rulesOf } from '../../support/topology/rules-of.ts';
-import { isAllowed } from './iam-evaluator.ts';
 
 const prod = sharedTopology('prod');
 const loadtest = sharedTopology('loadtest');
@@ -224,30 +224,28 @@ describe('backups', () => {
   test('use a role that cannot access other volumes, keys or vaults', () => {
     const role = prod.roles.find(({ stack, description }) => stack === EAST && /snapshots/.test(description));
     if (role === undefined) throw new Error('no role takes snapshots');
+    const caller = policiesIn(prod.stacks).callerOf(role);
+
     const volume = 'arn:aws:ec2:us-east-1:333333333333:volume/vol-1';
     const snapshot = (tag: string) =>
-      isAllowed(role, {
-        action: 'ec2:CreateSnapshot',
-        resource: volume,
-        context: { 'aws:ResourceTag/picl-idp:backup': tag },
-      });
-    expect([snapshot('prod/ring'), snapshot('loadtest/ring')]).toEqual([true, false]);
+      access(caller, 'ec2:CreateSnapshot', volume, { tags: { 'picl-idp:backup': tag } });
+    expect(snapshot('prod/ring')).toBe('allowed');
+    expect(snapshot('loadtest/ring')).toBe('not allowed by identity');
+
     const copy = (vault: string) =>
-      isAllowed(role, {
-        action: 'backup:CopyIntoBackupVault',
-        resource: `arn:aws:backup:us-west-2:333333333333:backup-vault:${vault}`,
-      });
-    expect([copy('prod-ring'), copy('another')]).toEqual([true, false]);
+      access(caller, 'backup:CopyIntoBackupVault', `arn:aws:backup:us-west-2:333333333333:backup-vault:${vault}`);
+    expect(copy('prod-ring')).toBe('allowed');
+    expect(copy('another')).toBe('not allowed by identity');
+
     const encrypt = (alias: string) =>
-      isAllowed(role, {
-        action: 'kms:ReEncryptTo',
-        resource: 'arn:aws:kms:us-west-2:333333333333:key/1',
+      access(caller, 'kms:ReEncryptTo', 'arn:aws:kms:us-west-2:333333333333:key/1', {
         context: { 'kms:ViaService': 'ec2.us-west-2.amazonaws.com', 'kms:ResourceAliases': alias },
       });
-    expect([encrypt('alias/picl-idp/prod/ring'), encrypt('alias/another')]).toEqual([true, false]);
-    expect(
-      isAllowed(role, { action: 'backup:DeleteRecoveryPoint', resource: 'arn:aws:ec2:us-east-1::snapshot/1' }),
-    ).toBe(false);
+    expect(encrypt('alias/picl-idp/prod/ring')).toBe('allowed');
+    expect(encrypt('alias/another')).toBe('not allowed by identity');
+
+    const recoveryPoint = 'arn:aws:ec2:us-east-1::snapshot/1';
+    expect(access(caller, 'backup:DeleteRecoveryPoint', recoveryPoint)).toBe('not allowed by identity');
   });
 
   test('are disabled for the witness and for loadtest', () => {

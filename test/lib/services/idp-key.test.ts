@@ -22,6 +22,7 @@ import { SecretsStack } from '../../../lib/stacks/secrets-stack.ts';
 import { type Environments, readEnvironments } from '../../../regions/environments.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { permissionsPage } from '../../../tools/docs/permissions-page.ts';
+import { matchesWildcard } from '../../../tools/rehearse/aws/conditions.ts';
 import { PRICED_MIX } from '../../fixtures/priced-mix.ts';
 import { type Changes, changedEnvironments } from '../../regions/changed-environments.ts';
 import { emptyApp } from '../../support/construct-stack.ts';
@@ -65,8 +66,7 @@ const readsKeySet = (stacks: readonly AssembledStack[]) =>
 
 /** Returns the role statements that allow an action, including through wildcards. */
 function allowing(stacks: readonly AssembledStack[], action: string) {
-  const isMatch = (pattern: string) =>
-    new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`, 'i').test(action);
+  const isMatch = (pattern: string) => matchesWildcard(pattern.toLowerCase(), action.toLowerCase());
   return readTopology(stacks).roles.flatMap(({ description, stack, statements }) =>
     statements
       .filter(({ effect, actions }) => effect === 'Allow' && actions.some(isMatch))
