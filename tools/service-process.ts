@@ -1,8 +1,9 @@
 /** Starts, awaits and stops the service processes of tests and benchmarks. */
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { setTimeout as wait } from 'node:timers/promises';
 import { terminateProcess } from '../app/platform/child.ts';
+import { poll } from '../app/platform/wait-for-condition.ts';
+import { systemClock } from '../cli/project/this-process.ts';
 
 const POLL_MS = 50;
 
@@ -41,12 +42,9 @@ export async function becomesReady(
   isReady: () => boolean | Promise<boolean>,
   timeoutMs: number,
 ): Promise<boolean> {
-  const deadline = Date.now() + timeoutMs;
-  while (!(await isReady())) {
-    if (!isRunning(child) || Date.now() > deadline) return false;
-    await wait(POLL_MS);
-  }
-  return true;
+  const options = { timeoutMs, intervalMs: POLL_MS, clock: systemClock };
+  const read = async () => isReady();
+  return poll(options, read, (ready) => ready || !isRunning(child));
 }
 
 /** Sends `signal`, and SIGKILL after `timeoutMs`. @returns the exit code, or null if a signal killed the process. */

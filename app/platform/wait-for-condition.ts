@@ -1,5 +1,6 @@
 /** Polling and retry loops. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { explain } from './explain.ts';
 
 /** An error that waiting cannot fix. The message says what to do. */
@@ -46,6 +47,34 @@ export async function poll<Value>(
     if (isDone(value) || clock.now() >= deadline) return value;
     await clock.sleep(typeof intervalMs === 'number' ? intervalMs : intervalMs(sleeps));
   }
+}
+
+/** A deadline that several consecutive waits can share. */
+export interface DeadlineOptions {
+  /** The deadline in milliseconds, on the clock of `now`. */
+  readonly endsAt: number;
+  readonly pollEveryMs: number;
+  readonly now: () => number;
+}
+
+/**
+ * Polls until `check` returns a value. The final attempt starts at or after the deadline, so a slow attempt that
+ * started earlier never ends the wait.
+ * @returns that value, or undefined after the deadline.
+ */
+export function pollUntil<Result>(
+  { endsAt, pollEveryMs, now }: DeadlineOptions,
+  check: () => Promise<Result | undefined>,
+): Promise<Result | undefined> {
+  let remainingMs = 0;
+  const read = () => {
+    remainingMs = endsAt - now();
+    return check();
+  };
+  const isDone = (result: Result | undefined) => result !== undefined || remainingMs <= 0;
+  const intervalMs = () => Math.min(pollEveryMs, remainingMs);
+  // `isDone` enforces the deadline.
+  return poll({ timeoutMs: Number.POSITIVE_INFINITY, clock: { now, sleep }, intervalMs }, read, isDone);
 }
 
 /**

@@ -11,9 +11,9 @@ import {
 } from '@aws-sdk/client-ec2';
 import type { Log } from '../../platform/log.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
+import { type DeadlineOptions, pollUntil } from '../../platform/wait-for-condition.ts';
 import { AttachError } from './attach-error.ts';
 import { type Attachable, type AttachableKind, findAttachableInZone, nextAttachStep, type Tag } from './attachable.ts';
-import { type PollOptions, pollUntil } from './poll.ts';
 
 const CALL_TIMEOUT_MS = 15_000;
 /** EC2 requires a device name, but Nitro instances ignore it. The device is located by volume ID instead. */
@@ -71,7 +71,7 @@ interface CallOptions {
 export async function attachVolume(
   deps: Ec2Deps,
   target: AttachTarget,
-  pollOptions: PollOptions,
+  pollOptions: DeadlineOptions,
 ): Promise<AttachableVolume> {
   const { ec2 } = deps;
   const describe = async () => {
@@ -108,7 +108,7 @@ export async function attachWhenFree<Resource extends Attachable>(
   { log }: Pick<Ec2Deps, 'log'>,
   { kind, describe, check, attach }: AttachMethods<Resource>,
   { tag, zone, instanceId }: AttachTarget,
-  pollOptions: PollOptions,
+  pollOptions: DeadlineOptions,
 ): Promise<Resource> {
   let lastAttempt = { id: '', why: '' };
   const attached = await pollUntil(pollOptions, async () => {

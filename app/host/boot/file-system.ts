@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { mkdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { type DeadlineOptions, pollUntil } from '../../platform/wait-for-condition.ts';
 import { AttachError } from './attach-error.ts';
 import { findWrittenBlock, readRange } from './blank-device.ts';
 import { command } from './command.ts';
-import { type PollOptions, pollUntil } from './poll.ts';
 
 /** udev links block devices here by serial number. */
 export const DEVICES_FOLDER = '/dev/disk/by-id';
@@ -37,7 +37,7 @@ type Signatures = Readonly<Record<string, string>>;
 export async function waitForDevice(
   volumeId: string,
   devicesFolder: string,
-  pollOptions: PollOptions,
+  pollOptions: DeadlineOptions,
 ): Promise<string> {
   // An EBS volume's serial number is its id without the hyphen.
   const link = join(devicesFolder, `nvme-Amazon_Elastic_Block_Store_${volumeId.replace('-', '')}`);

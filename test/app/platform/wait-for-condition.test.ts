@@ -1,7 +1,7 @@
 /** Tests the shared polling loop. */
 
 import { expect, test } from '@jest/globals';
-import { poll } from '../../../app/platform/wait-for-condition.ts';
+import { poll, pollUntil } from '../../../app/platform/wait-for-condition.ts';
 
 test('polls with a growing interval until the timeout, and returns the last result', async () => {
   let now = 0;
@@ -10,4 +10,16 @@ test('polls with a growing interval until the timeout, and returns the last resu
   const read = async () => times.push(now);
   expect(await poll({ clock, timeoutMs: 50, intervalMs: (sleeps) => 10 * 2 ** sleeps }, read, () => false)).toBe(4);
   expect(times).toEqual([0, 10, 30, 70]);
+});
+
+test('pollUntil tries once more after an attempt that ran past the deadline', async () => {
+  let now = 0;
+  const startTimes: number[] = [];
+  const slowCheck = async () => {
+    startTimes.push(now);
+    now += 30;
+    return undefined;
+  };
+  expect(await pollUntil({ endsAt: 50, pollEveryMs: 1, now: () => now }, slowCheck)).toBeUndefined();
+  expect(startTimes).toEqual([0, 30, 60]);
 });
