@@ -12,7 +12,7 @@ const SOURCE_FOLDERS = ['app', 'bin', 'cli', 'lib', 'regions', 'tools', 'test'];
 /** The paths that each module of `app/` may import from other modules. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   platform: [],
-  'domain/accounts': [],
+  'domain/accounts': ['platform/durations.ts'],
   'domain/browserid': ['platform/json-depth.ts'],
   'domain/oauth': [],
   'domain/assignments': ['platform/hmac.ts'],
@@ -70,6 +70,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/accounts/device-limit.ts',
     'domain/accounts/user-agent.ts',
     'domain/oauth/scopes.ts',
+    'platform/durations.ts',
   ],
   // Runs in browsers, so it may import only files that use no Node API.
   client: [
@@ -161,11 +162,14 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The imports allowed in the other top-level folders. From `app/`, `lib/` imports only settings and log field names. */
+/**
+ * The imports allowed in the other top-level folders. From `app/`, `lib/` imports only settings, log field names and
+ * units of time.
+ */
 const TOPOLOGY_MAY_IMPORT: Readonly<Record<string, RegExp>> = {
   cli: /^(app|cli|lib|regions)\//,
   regions: /^regions\//,
-  lib: /^(lib|regions)\/|^app\/(([a-z-]+\/)+config|platform\/log-fields)\.ts$/,
+  lib: /^(lib|regions)\/|^app\/(([a-z-]+\/)+config|platform\/(durations|log-fields))\.ts$/,
   bin: /^(bin|lib|regions)\/|^cli\/(release\/build|project\/report-errors)\.ts$/,
 };
 
@@ -228,6 +232,10 @@ describe('the modules of app/', () => {
     expect(domain.length).toBeGreaterThan(0);
     const others = domain.flatMap(({ packages }) => packages).filter((name) => !allowed.includes(name));
     expect(others.filter((name) => name !== 'punycode/punycode.js')).toEqual([]);
+  });
+
+  test('the units of time import nothing, because domain code, browser code and constructs use them', () => {
+    expect(sourceAt('app/platform/durations.ts')).toMatchObject({ imports: [], packages: [] });
   });
 
   test('dynamic imports of packages use the default export, the only one that the bundle provides', () => {

@@ -1,5 +1,6 @@
 /** Finds the changes that shorten how long data or backups are kept. The guard treats each as a loss. */
 
+import { DAY_SECONDS } from '../../app/platform/durations.ts';
 import {
   type AssembledStack,
   asArray,
@@ -17,7 +18,6 @@ import type { Loss } from './changes.ts';
 import type { OperatorSettingsChange } from './operator-settings.ts';
 import { dataLostWith } from './stateful.ts';
 
-const DAY_SECONDS = 86_400;
 const FOREVER = Number.POSITIVE_INFINITY;
 
 /** How many days each kind of data is kept. A kind that is not listed is not kept. */

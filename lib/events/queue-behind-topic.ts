@@ -3,12 +3,12 @@
 import { CfnSubscription } from 'aws-cdk-lib/aws-sns';
 import { CfnQueue, CfnQueuePolicy } from 'aws-cdk-lib/aws-sqs';
 import type { Construct } from 'constructs';
+import { DAY_SECONDS } from '../../app/platform/durations.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { allowedTo, onlyOverTls, policy } from '../machine/policy.ts';
 import { queueArn } from '../names.ts';
 
 const RETENTION_DAYS = 14;
-const DAY_SECONDS = 86_400;
 const LONG_POLL_SECONDS = 20;
 
 interface QueueBehindTopicProps {

@@ -3,6 +3,7 @@
  * and each pass tries to delete every stack in dependency order.
  */
 
+import { DAY_HOURS, DAY_MS, HOUR_MINUTES, HOUR_MS } from '../../app/platform/durations.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 export interface DeletableStack {
@@ -17,10 +18,6 @@ export interface DeletionPass {
   readonly cron: string;
 }
 
-const HOURS_A_DAY = 24;
-const MINUTES_AN_HOUR = 60;
-const HOUR_MS = 3_600_000;
-const DAY_MS = HOURS_A_DAY * HOUR_MS;
 /**
  * How long the passes continue: enough for the longest chain of slow deletions, plus retries. A stack that survives
  * this window remains until the next night.
@@ -42,16 +39,13 @@ const LEVELS_MAX = MINUTES_BETWEEN_PASSES / MINUTES_BETWEEN_LEVELS - 1;
  */
 export function deletionPasses(stacks: readonly DeletableStack[], deletedAtHour: number): readonly DeletionPass[] {
   const levels = computeLevels(stacks);
-  const hours = Array.from(
-    { length: WINDOW_HOURS },
-    (_, hourOffset) => (deletedAtHour + hourOffset) % HOURS_A_DAY,
-  ).join(',');
+  const hours = Array.from({ length: WINDOW_HOURS }, (_, offset) => (deletedAtHour + offset) % DAY_HOURS).join(',');
   return stacks.map(({ name }) => {
     const level = levels.get(name) ?? 0;
     if (level > LEVELS_MAX)
       throw new RangeError(`${name} has a chain of ${level} dependent stacks, allowed: ${LEVELS_MAX}`);
     const minutes: number[] = [];
-    for (let minute = level * MINUTES_BETWEEN_LEVELS; minute < MINUTES_AN_HOUR; minute += MINUTES_BETWEEN_PASSES) {
+    for (let minute = level * MINUTES_BETWEEN_LEVELS; minute < HOUR_MINUTES; minute += MINUTES_BETWEEN_PASSES) {
       minutes.push(minute);
     }
     return { stack: name, cron: `cron(${minutes.join(',')} ${hours} * * ? *)` };
@@ -68,7 +62,7 @@ export function findDeletionConflict(
   const { deletedAtHour } = lifetime;
   const sinceStartMs = (now - deletedAtHour * HOUR_MS) % DAY_MS;
   if (sinceStartMs >= WINDOW_HOURS * HOUR_MS && sinceStartMs + durationMs < DAY_MS) return undefined;
-  const formatHour = (hour: number) => `${String(hour % HOURS_A_DAY).padStart(2, '0')}:00`;
+  const formatHour = (hour: number) => `${String(hour % DAY_HOURS).padStart(2, '0')}:00`;
   return `${name} deletes itself from ${formatHour(deletedAtHour)} to ${formatHour(deletedAtHour + WINDOW_HOURS)} UTC`;
 }
 

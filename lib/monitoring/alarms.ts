@@ -3,9 +3,8 @@
 import { Token } from 'aws-cdk-lib';
 import { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch';
 import { Construct } from 'constructs';
+import { MINUTE_SECONDS } from '../../app/platform/durations.ts';
 import { runbookLink } from './runbook.ts';
-
-const MINUTE_SECONDS = 60;
 
 export interface Metric {
   readonly namespace: string;

@@ -1,13 +1,13 @@
 /** Alarms for a box that keeps data. The box publishes their metrics itself, so missing data counts as a failure. */
 
 import { BOX_METRICS } from '../../app/host/maintenance/config.ts';
+import { HOUR_SECONDS } from '../../app/platform/durations.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { BACKUP_AGE_HOURS_MAX } from '../backup/names.ts';
 import { metricsNamespace } from '../names.ts';
 import type { Alarms } from './alarms.ts';
 
 const REPORT_SECONDS = 300;
-const HOUR_SECONDS = 3600;
 /** A backup and a restore each need room for a second copy of the databases. */
 const DISK_USED_PERCENT_MAX = 45;
 

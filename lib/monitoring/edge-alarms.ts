@@ -3,9 +3,9 @@
  * is also the title of its runbook entry.
  */
 
+import { HOUR_SECONDS } from '../../app/platform/durations.ts';
 import type { Alarms, Metric } from './alarms.ts';
 
-const HOUR_SECONDS = 3600;
 /** AWS reviews the account above this rate, and may pause sending at 10%. */
 const BOUNCE_RATE_MAX = 0.05;
 /** AWS reviews the account above this rate, and may pause sending at 0.5%. */

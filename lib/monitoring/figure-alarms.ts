@@ -4,6 +4,7 @@
  */
 
 import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../app/cassandra/node/config.ts';
+import { HOUR_SECONDS, MINUTE_SECONDS } from '../../app/platform/durations.ts';
 import { isPrimary, witnessRegion } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { type ImageSources, ringImage } from '../image/start-image.ts';
@@ -12,9 +13,7 @@ import { hasLogAgent } from '../machine/log-agent.ts';
 import { metricsNamespace, pascal } from '../names.ts';
 import type { Alarms, Metric } from './alarms.ts';
 
-const MINUTE_SECONDS = 60;
 const FIVE_MINUTES_SECONDS = 300;
-const HOUR_SECONDS = 3600;
 /** The threshold for restarts per minute across all instances. One crash-looping process causes about six. */
 const RESTARTS_MAX = 2;
 const SEARCH_WAIT_SECONDS_MAX = 600;

@@ -1,5 +1,6 @@
 /** Alarms for a region's Aurora cluster. Both regions have the same ones, because either may have the writer. */
 
+import { HOUR_SECONDS } from '../../app/platform/durations.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { MYSQL_CONNECTIONS_MAX } from '../../regions/rules/store.ts';
 import type { Environment } from '../../regions/schema.ts';
@@ -15,7 +16,6 @@ const CPU_PERCENT_MAX = 50;
 const LOCAL_BYTES_FREE_MIN = 5 * 2 ** 30;
 /** The cluster volume grows by itself. This is far above the expected size, so it indicates that pruning has stopped. */
 const VOLUME_BYTES_MAX = 500 * 2 ** 30;
-const HOUR_SECONDS = 3600;
 
 export function addMysqlAlarms(alarms: Alarms, aurora: Aurora, environment: Environment): void {
   const metric = metricsOf({ DBClusterIdentifier: aurora.clusterName });

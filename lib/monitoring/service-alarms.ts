@@ -3,6 +3,7 @@
  * alarm, `article` is the title, which also names the runbook entry, and `which` is a name suffix.
  */
 
+import { DAY_SECONDS } from '../../app/platform/durations.ts';
 import type { ClusterSize, Zone } from '../../regions/schema.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Alarms, Metric } from './alarms.ts';
@@ -29,7 +30,6 @@ const DISPLAY_NAMES: Readonly<Record<string, string>> = {
 /** Above this CPU utilization, the remaining zones could not absorb a zone outage. */
 const CPU_PERCENT_MAX = 65;
 const CERTIFICATE_DAYS_MIN = 21;
-const DAY_SECONDS = 86_400;
 
 interface ClusterAlarmsOptions {
   readonly zones: readonly Zone[];

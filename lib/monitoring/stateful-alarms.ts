@@ -4,14 +4,13 @@
  * - `which`: a suffix that identifies the resource, such as `log-router-1`.
  */
 
+import { DAY_SECONDS, HOUR_SECONDS } from '../../app/platform/durations.ts';
 import type { Ring } from '../cassandra/ring.ts';
 import type { TcpBalancer } from '../cluster/tcp-balancer.ts';
 import type { LogRouters } from '../logs/log-routers.ts';
 import { pascal } from '../names.ts';
 import type { AlarmProps, Alarms } from './alarms.ts';
 
-const DAY_SECONDS = 86_400;
-const HOUR_SECONDS = 3600;
 const FIVE_MINUTES_SECONDS = 300;
 const SEARCH_MIB_FREE_MIN = 10_240;
 /** AWS's recommendation. It applies to small volumes, which may have less than the fixed minimum even when empty. */

@@ -3,6 +3,7 @@
  * database, decrypts stored secrets and sends email.
  */
 
+import { MINUTE_MS } from '../../app/platform/durations.ts';
 import { readDbwriterConfig } from '../../app/services/dbwriter/config.ts';
 import { hasGenerators, syncOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
@@ -25,8 +26,6 @@ import { mailSinkAddress } from './mail-sink.ts';
 import { readsSecrets } from './reads-secrets.ts';
 import { configurationSetSettings, sendsMail } from './sends-mail.ts';
 import { storeSecrets, storeSettings } from './store-settings.ts';
-
-const MINUTE_MS = 60_000;
 
 /**
  * @param generatorAddresses the load generators' public addresses, which are exempt from the per-address rate limits.

@@ -1,8 +1,7 @@
 /** Token lifetimes. Session, refresh and key fetch tokens have no maximum age. */
 
+import { DAY_MS, MINUTE_MS } from '../../platform/durations.ts';
 import type { BearerTokenKind, TokenKind } from './tokens.ts';
-
-const MINUTE_MS = 60_000;
 
 /** Maximum age in ms. An older token is treated as unknown. */
 export const TOKEN_LIFETIME_MS = {
@@ -18,10 +17,10 @@ export const TOKEN_LIFETIME_MS = {
 } as const satisfies Record<TokenKind | BearerTokenKind | 'pendingSession', number>;
 
 /** How long a device command stays queued for its target device. */
-export const DEVICE_COMMAND_LIFETIME_MS = 30 * 24 * 60 * MINUTE_MS;
+export const DEVICE_COMMAND_LIFETIME_MS = 30 * DAY_MS;
 
 /** Undelivered email is retried for four days, as mail servers do. @see RFC 5321, 4.5.4.1 */
-export const MAIL_LIFETIME_MS = 4 * 24 * 60 * MINUTE_MS;
+export const MAIL_LIFETIME_MS = 4 * DAY_MS;
 
 /**
  * The initial value of `tries` that the API reports for a password forgot token. The count is only informational,

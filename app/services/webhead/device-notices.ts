@@ -3,11 +3,10 @@
  * response.
  */
 
+import { HOUR_SECONDS } from '../../platform/durations.ts';
 import { liveCredential } from '../../storage/live-tokens.ts';
 import type { AccountRecord, DeviceRecord } from '../../storage/records.ts';
 import type { WebheadService } from './service.ts';
-
-const HOUR_SECONDS = 3600;
 
 /**
  * How long the push service holds a notification for an offline device. `device_connected` is not held, because clients

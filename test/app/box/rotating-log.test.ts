@@ -4,12 +4,12 @@ import { readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from '
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import { createRotatingLog } from '../../../app/box/rotating-log.ts';
+import { DAY_SECONDS } from '../../../app/platform/durations.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const BYTES_MAX = 16_000;
 const LINE = `${'x'.repeat(99)}\n`;
 const OLD = '20200101T000000000Z-1.log';
-const DAY_SECONDS = 86_400;
 
 let folder: string;
 beforeEach(() => {

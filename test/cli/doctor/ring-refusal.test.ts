@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { beforeAll, expect, test } from '@jest/globals';
 import { type CertifiedKey, createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
 import { checkCassandra } from '../../../cli/doctor/cassandra.ts';
 
@@ -16,7 +17,7 @@ const NO_QUORUM = 'Unable to perform authentication: Cannot achieve consistency 
 /** @see native protocol, version 4, section 2 */
 const OPCODE = { error: 0, startup: 1, authenticate: 3, options: 5, supported: 6 } as const;
 const HEADER_BYTES = 9;
-const YEAR_MS = 365 * 86_400_000;
+const YEAR_MS = 365 * DAY_MS;
 
 let authority: CertifiedKey;
 let certificate: CertifiedKey;

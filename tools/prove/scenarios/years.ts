@@ -7,6 +7,7 @@
  * node then loses its data and is replaced. Certificates and Cassandra passwords are rotated every few years.
  */
 
+import { DAY_SECONDS } from '../../../app/platform/durations.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
 import {
@@ -48,7 +49,6 @@ import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const YEARS = 10;
 const YEAR_MS = 170_000;
-const DAY_SECONDS = 86_400;
 const USERS_PER_BEHAVIOR = 10;
 const CONCURRENCY = 8;
 const MAX_LAG_MS = 30_000;

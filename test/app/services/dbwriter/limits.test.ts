@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import { type CountersOptions, createCounters } from '../../../../app/services/dbwriter/limits/counters.ts';
 import { createLimits, type Limits } from '../../../../app/services/dbwriter/limits/limits.ts';
 import { createMailAllowances, type MailAllowance } from '../../../../app/services/dbwriter/limits/mail-allowances.ts';
@@ -15,7 +16,6 @@ import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { LimitRecord } from '../../../../app/storage/records.ts';
 import { openStoreFixture, type StoreFixture } from '../../../support/store-fixture.ts';
 
-const MINUTE = 60_000;
 const MAIL = { to: 'me@example.org', kind: 'reset-password', generation: 1 } as const;
 
 describe('a rule', () => {
@@ -39,8 +39,8 @@ describe('a rule', () => {
 
   test('resets when its window expires', () => {
     let record: LimitRecord | undefined;
-    for (const now of [0, 1, 2, 15 * MINUTE]) record = countHit(record, { rule: STATUS_RULE, now });
-    expect(record).toEqual({ hits: 1, windowStartedAt: 15 * MINUTE, blockedUntil: 0, expiresAt: 30 * MINUTE });
+    for (const now of [0, 1, 2, 15 * MINUTE_MS]) record = countHit(record, { rule: STATUS_RULE, now });
+    expect(record).toEqual({ hits: 1, windowStartedAt: 15 * MINUTE_MS, blockedUntil: 0, expiresAt: 30 * MINUTE_MS });
   });
 });
 
@@ -97,12 +97,12 @@ describe('store-backed limits', () => {
     const fail = (count: number) => limits.recordFailure({ ...failure, clientAddress: `192.0.2.${count}` });
     for (let count = 1; count <= 20; count += 1) {
       expect(await fail(count)).toEqual({ lock: false });
-      fixture.clock.now += 9 * MINUTE - 1;
+      fixture.clock.now += 9 * MINUTE_MS - 1;
     }
     expect(await fail(21)).toEqual({ lock: true });
-    fixture.clock.now += MINUTE;
+    fixture.clock.now += MINUTE_MS;
     for (let count = 22; count <= 41; count += 1) expect(await fail(count)).toEqual({ lock: false });
-    fixture.clock.now += 16 * MINUTE;
+    fixture.clock.now += 16 * MINUTE_MS;
     expect(await fail(42)).toEqual({ lock: false });
   });
 
@@ -119,7 +119,7 @@ describe('store-backed limits', () => {
     });
     await limits.ban({ clientAddress: '2001:db8::1' });
     expect(await limits.check({ ...login, clientAddress: '2001:db8:0:0::/64' })).toMatchObject({ scope: 'address' });
-    fixture.clock.now += 24 * 60 * MINUTE;
+    fixture.clock.now += 24 * 60 * MINUTE_MS;
     expect(await limits.check(login)).toEqual({ outcome: 'allowed' });
   });
 
@@ -164,8 +164,8 @@ function memoryLimits(): CountersOptions['store'] {
 }
 
 const someMail = fc.record({
-  pauseMs: fc.oneof(fc.nat(5000), fc.nat(20 * MINUTE)),
-  wireMs: fc.oneof(fc.constant(0), fc.nat(5000), fc.nat(14 * MINUTE)),
+  pauseMs: fc.oneof(fc.nat(5000), fc.nat(20 * MINUTE_MS)),
+  wireMs: fc.oneof(fc.constant(0), fc.nat(5000), fc.nat(14 * MINUTE_MS)),
   wasSent: fc.boolean(),
 });
 
@@ -190,7 +190,7 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
       };
       for (const { pauseMs, wireMs, wasSent } of mails) {
         await advanceTo(clock.now + pauseMs);
-        const counted = inFlight.length + left.filter((at) => clock.now - at < 15 * MINUTE).length;
+        const counted = inFlight.length + left.filter((at) => clock.now - at < 15 * MINUTE_MS).length;
         expect(counted).toBeLessThanOrEqual(3);
         expect((await allowances.look(MAIL)) === undefined).toBe(counted < 3);
         // Try to acquire even after a failed check, as a concurrent request would.
@@ -198,9 +198,9 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
         expect(place !== undefined).toBe(counted < 3);
         if (place !== undefined) inFlight.push({ endsAt: clock.now + wireMs, wasSent, place });
       }
-      await advanceTo(clock.now + 15 * MINUTE);
+      await advanceTo(clock.now + 15 * MINUTE_MS);
       for (const [index, at] of left.entries())
-        expect(at - (left[index - 3] ?? Number.NEGATIVE_INFINITY)).toBeGreaterThanOrEqual(15 * MINUTE);
+        expect(at - (left[index - 3] ?? Number.NEGATIVE_INFINITY)).toBeGreaterThanOrEqual(15 * MINUTE_MS);
     }),
     { seed: 1, numRuns: 100 },
   ));

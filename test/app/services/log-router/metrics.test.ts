@@ -3,6 +3,7 @@
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
+import { DAY_SECONDS } from '../../../../app/platform/durations.ts';
 import { type PutMetrics, sendMetrics } from '../../../../app/services/log-router/metrics/send-metrics.ts';
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
@@ -11,7 +12,6 @@ import { until } from '../../../support/until.ts';
 import { envelope } from './line-sender.ts';
 
 const NOW = Date.parse('2026-12-22T12:00:00.000Z');
-const DAY_SECONDS = 86_400;
 const RESTART = { figures: { 'restarts.worker': 1 } };
 const log = pino({ level: 'silent' });
 

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, jest, test } from '@jest/globals';
 import { createRemoteJWKSet, jwtVerify } from 'jose';
 import type { OAuthClient } from '../../../../app/domain/oauth/clients.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import {
   AUTHORIZATION_REQUEST,
   bearer,
@@ -237,13 +238,12 @@ test('a mobile client gets a refresh token for its new session after a password 
 });
 
 test('requesting access tokens keeps a session from expiring', async () => {
-  const day = 86_400_000;
   const touches = jest.spyOn(accounts().fixture.writer, 'touchSession');
   for (let days = 0; days < 35; days += 7) {
     await client.accessToken(user.sessionToken, { clientId: DESKTOP, scope: 'profile' });
     // The access time is written in the background.
     await Promise.all(touches.mock.results.map(({ value }) => value));
-    accounts().fixture.clock.now += 7 * day;
+    accounts().fixture.clock.now += 7 * DAY_MS;
   }
   touches.mockRestore();
   expect(await client.sessionStatus(user.sessionToken)).toMatchObject({ uid: user.uid });

@@ -2,14 +2,14 @@
 
 import type { AttachedClient } from '../../../../client/client.ts';
 import { parseUserAgent } from '../../../../domain/accounts/user-agent.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../platform/durations.ts';
 import { element, runAction } from './form.ts';
 import { message } from './messages.ts';
 
-const HOUR_MS = 3_600_000;
 const UNITS = [
-  ['day', 24 * HOUR_MS],
+  ['day', DAY_MS],
   ['hour', HOUR_MS],
-  ['minute', 60_000],
+  ['minute', MINUTE_MS],
 ] as const;
 const SEPARATOR = ' · ';
 

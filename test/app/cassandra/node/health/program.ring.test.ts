@@ -13,6 +13,7 @@ import {
   jmxExec,
   type ManagementClient,
 } from '../../../../../app/cassandra/node/management/client.ts';
+import { SECOND_MS } from '../../../../../app/platform/durations.ts';
 import type { TestNode } from '../../../../../tools/prove/cluster/plan.ts';
 import type { TestCluster } from '../../../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/prove/cluster/use-cluster.ts';
@@ -26,7 +27,6 @@ const STORAGE = 'org.apache.cassandra.db:type=StorageService';
 const TEST_MS_MAX = 240_000;
 /** The failure detector needs about 20 s to mark a node down. */
 const NOTICED_MS_MAX = 180_000;
-const SECOND_MS = 1000;
 /** Only guards against a hang. */
 const PROBE_MS_MAX = 60_000;
 /** Longer than all tests in this file together. */

@@ -1,9 +1,8 @@
 /** Guards against bugs that have caused data loss or sync outages in other storage servers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { HOUR_MS } from '../../../../../app/platform/durations.ts';
 import type { OpenService, ProtocolService, SendRequest } from '../support/storage-service.ts';
-
-const HOUR = 3_600_000;
 
 export function trapsCases(open: OpenService): void {
   let service: ProtocolService;
@@ -46,7 +45,7 @@ export function trapsCases(open: OpenService): void {
 
   test('writes and incremental reads still work after the clock is set back an hour', async () => {
     await send('PUT', '/storage/tabs/a', { body: { payload: '1' } });
-    service.clock.ms -= HOUR;
+    service.clock.ms -= HOUR_MS;
     const headers = { 'x-if-unmodified-since': '1700000000.00' };
     const written = await send('POST', '/storage/tabs', { body: [{ id: 'b', payload: '2' }], headers });
     expect([written.status, written.headers['x-weave-timestamp']]).toEqual([200, '1700000000.01']);
