@@ -21,3 +21,15 @@ export async function waitWhile(
   const problem = await poll(options, read, (found) => found === undefined);
   if (problem !== undefined) throw new Error(problem);
 }
+
+/**
+ * Polls until `condition` is true. An error from `condition` ends the wait.
+ * @param what names the condition in the timeout error.
+ */
+export function waitUntil(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+  options: WaitOptions,
+): Promise<void> {
+  return waitWhile(options, async () => ((await condition()) ? undefined : `timed out waiting for ${what}`));
+}

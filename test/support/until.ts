@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retry } from '../../app/platform/wait-for-condition.ts';
+import { waitUntil } from '../../tools/waiting.ts';
 
 /** Only meant to detect a hang, so it is far longer than a loaded host needs. */
 const WAIT_TIMEOUT_MS = 60_000;
@@ -9,16 +10,12 @@ const POLL_EVERY_MS = 10;
 const RETRY_EVERY_MS = 100;
 
 /** @throws Error on timeout. */
-export async function until(
+export function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
   { timeoutMs = WAIT_TIMEOUT_MS, everyMs = POLL_EVERY_MS } = {},
 ): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`timed out waiting for ${what}`);
-    await sleep(everyMs);
-  }
+  return waitUntil(what, condition, { timeoutMs, everyMs });
 }
 
 /** Retries `attempt` until it does not throw, and returns its result. @throws its last error on timeout. */

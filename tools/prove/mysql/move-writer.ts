@@ -1,6 +1,6 @@
 /** MySQL scenarios `switchover` and `promote`: users sign up in both regions while an operator moves the writer. */
 
-import { waitWhile } from '../../waiting.ts';
+import { waitUntil } from '../../waiting.ts';
 import {
   expectZero,
   type Finding,
@@ -73,7 +73,7 @@ export const promote: Scenario<MysqlEnvironment> = {
       await served(regions);
       link.heal();
       const isSuperseded = async () => (await (await fetch(`${urlOf(old)}/__heartbeat__`)).text()).includes('behind');
-      await waitUntil(`the heartbeat of ${old} to fail`, isSuperseded);
+      await until(`the heartbeat of ${old} to fail`, isSuperseded);
       const before = await countOldAccounts();
       await served([promoted]);
       lateWrites = (await countOldAccounts()) - before;
@@ -144,7 +144,7 @@ async function whileSigningUp(
   const servedIn = async (name: string) => {
     for (let count = scaled(SIGN_UPS, scale, { atLeast: 8 }); count > 0; count -= 1) {
       const seen = syncUsers.length;
-      await waitUntil(`a new user in ${name}`, () => syncUsers.slice(seen).some(({ region }) => region === name));
+      await until(`a new user in ${name}`, () => syncUsers.slice(seen).some(({ region }) => region === name));
     }
   };
   const injecting = inject(async (regions) => void (await Promise.all(regions.map(servedIn)))).finally(() => {
@@ -164,9 +164,8 @@ async function whileSigningUp(
   };
 }
 
-async function waitUntil(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const findProblem = async () => ((await condition()) ? undefined : `timed out waiting for ${what}`);
-  await waitWhile({ timeoutMs: STALL_TIMEOUT_MS, everyMs: PAUSE_MS }, findProblem);
+function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  return waitUntil(what, condition, { timeoutMs: STALL_TIMEOUT_MS, everyMs: PAUSE_MS });
 }
 
 function atMost(what: string, ms: number, limitMs: number): Finding {
