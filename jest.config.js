@@ -22,7 +22,7 @@ const COMMON = {
   runtime: '<rootDir>/test/support/worker-runtime.ts',
   testEnvironment: '<rootDir>/test/support/worker-environment.ts',
   transform: { '^.+\\.ts$': '<rootDir>/test/support/esbuild-transform.cjs' },
-  moduleNameMapper: { '^(?:\\.\\./)+libs/(?:all|minimal)$': '<rootDir>/test/support/browserid-crypto-libs.cjs' },
+  moduleNameMapper: { '^(?:\\.\\./)+libs/(?:all|minimal)$': '<rootDir>/tools/rigs/browserid-crypto-libs.cjs' },
   testSequencer: '<rootDir>/test/support/longest-first.ts',
   globalSetup: '<rootDir>/test/support/cassandra/begin-run.cjs',
   globalTeardown: '<rootDir>/test/support/cassandra/end-run.cjs',

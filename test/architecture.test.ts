@@ -184,11 +184,11 @@ const PUBLIC_INTERFACE = [
 
 /** Helpers that need more than `npm ci`, and the test lanes that may import them. */
 const LANES_BY_HELPER: Readonly<Record<string, readonly Lane[]>> = {
-  'test/support/box.ts': ['system', 'ring'],
+  'tools/rigs/box.ts': ['system', 'ring'],
   'test/support/mysql.ts': ['system', 'ring'],
   'test/app/services/syncstorage/support/mysql-records.ts': ['system'],
-  'test/support/browser.ts': ['system'],
-  'test/support/firefox.ts': ['system'],
+  'tools/rigs/browser.ts': ['system'],
+  'tools/rigs/firefox.ts': ['system'],
   'tools/moto/moto.ts': ['system', 'rehearsal'],
   'test/support/cassandra/describe-ring.ts': ['ring'],
   'tools/prove/cluster/use-cluster.ts': ['ring'],
@@ -318,11 +318,18 @@ describe('the folders of cli/ and app/', () => {
   });
 });
 
-test('test rigs import neither tests nor benchmarks', () => {
-  const upward = sources
-    .filter(({ path }) => path.startsWith('tools/') && !path.startsWith('tools/bench/'))
-    .filter(({ imports }) => imports.some((used) => /^(tools\/bench|test)\//.test(used)));
-  expect(upward.map(({ path }) => path)).toEqual([]);
+describe('tools/', () => {
+  const files = sources.filter(({ path }) => isWithin(path, 'tools'));
+  const importersOf = (folder: string) =>
+    files.filter(({ imports }) => imports.some((used) => isWithin(used, folder))).map(({ path }) => path);
+
+  test('imports nothing from test/', () => {
+    expect(importersOf('test')).toEqual([]);
+  });
+
+  test('imports benchmarks only from other benchmarks', () => {
+    expect(importersOf('tools/bench').filter((path) => !isWithin(path, 'tools/bench'))).toEqual([]);
+  });
 });
 
 test('tests that need more than npm ci gives say so in their name', () => {

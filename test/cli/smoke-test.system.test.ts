@@ -18,8 +18,8 @@ import { checkDiscovery, checkSignInPage } from '../../cli/smoke-test/browser.ts
 import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS, type SmokeResult } from '../../cli/smoke-test/smoke-test.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
 import { MIXES } from '../../regions/traffic.ts';
+import { startBox } from '../../tools/rigs/box.ts';
 import { dev } from '../fixtures/regions/dev.ts';
-import { startBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { startSsmAccount } from '../support/cli/ssm-account.ts';
 import { tempDir } from '../support/temp-dir.ts';

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../app/box/ports.ts';
+import { startBox, type TestBox } from '../../tools/rigs/box.ts';
 import { stopProcess } from '../../tools/service-process.ts';
-import { startBox, type TestBox } from '../support/box.ts';
 import { tempDir } from '../support/temp-dir.ts';
 import { until } from '../support/until.ts';
 

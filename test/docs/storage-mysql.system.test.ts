@@ -9,7 +9,7 @@ import { expect, test } from '@jest/globals';
 import { storageAuthorization } from '../../app/box/node-secrets/node-request.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import { query } from '../../app/services/syncstorage/mysql/database.ts';
-import { startBox } from '../support/box.ts';
+import { startBox } from '../../tools/rigs/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { useMysql } from '../support/mysql.ts';
 import { createSyncUser } from '../support/sync-user.ts';

@@ -1,7 +1,7 @@
 /** Runs the released clients and a real Firefox against boxes on MySQL. */
 
 import { describe, jest } from '@jest/globals';
-import { useBoxParameters } from '../support/box.ts';
+import { useBoxParameters } from '../../tools/rigs/box.ts';
 
 useBoxParameters(['--store', 'mysql']);
 

@@ -6,8 +6,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { startBox } from '../../tools/rigs/box.ts';
 import { startAccountsStandIn } from '../support/accounts-stand-in.ts';
-import { startBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { requestStorageToken, uploadTab } from '../support/sync-requests.ts';
 

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { waitForLastEmail } from '../../tools/prove/services/mailbox.ts';
-import type { TestBox } from '../support/box.ts';
+import type { TestBox } from '../../tools/rigs/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { fileOf, hasSecurity, RELEASES, releasesWith, securityOf, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
+import { startBox } from '../../tools/rigs/box.ts';
 import { startAccountsStandIn } from '../support/accounts-stand-in.ts';
-import { startBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { downloadTab, requestStorageToken } from '../support/sync-requests.ts';
 import { tempDir } from '../support/temp-dir.ts';

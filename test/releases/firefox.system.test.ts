@@ -6,10 +6,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
-import { hasFirefox, startFirefox, type TestFirefox } from '../support/firefox.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../tools/rigs/firefox.ts';
+import { signIn, syncs } from '../../tools/rigs/syncing-firefox.ts';
 import { inviteUser, startPrivateBox } from '../support/private-box.ts';
 import { createPrivateNetwork, type PrivateNetwork } from '../support/private-network.ts';
-import { signIn, syncs } from '../support/syncing-firefox.ts';
 import { tempDir } from '../support/temp-dir.ts';
 import { eventually } from '../support/until.ts';
 import { fileOf, releasesWith, unpack } from './released.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { findPorts, PortTaken } from '../../app/box/ports.ts';
-import { startBox, type TestBox } from '../support/box.ts';
+import { startBox, type TestBox } from '../../tools/rigs/box.ts';
 import { type FixtureStore, fileOf, unpack } from './released.ts';
 
 /** A connection that happened to use the port keeps it in TIME_WAIT for a minute. */

@@ -3,8 +3,8 @@
 import { expect } from '@jest/globals';
 import { createAccountsClient, type Session } from '../../app/client/client.ts';
 import { waitForEmails } from '../../tools/prove/services/mailbox.ts';
+import type { TestBox } from '../../tools/rigs/box.ts';
 import { totpCode } from '../support/authenticator.ts';
-import type { TestBox } from '../support/box.ts';
 import { eventually } from '../support/until.ts';
 import type { FixtureSecurity } from './released.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { openBoxMysql } from '../../app/box/mysql/open.ts';
 import { findMysqld } from '../../cli/mysql/mysqld.ts';
-import type { TestBox } from '../support/box.ts';
+import type { TestBox } from '../../tools/rigs/box.ts';
 import { releasesWith, securityOf, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';
 import { expectSecurity } from './security.ts';

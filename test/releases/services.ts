@@ -10,8 +10,8 @@ import type { Role } from '../../app/box/roles.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
+import { memoryTmpdir } from '../../tools/rigs/memory-tmpdir.ts';
 import { becomesReady, stopProcess } from '../../tools/service-process.ts';
-import { memoryTmpdir } from '../support/memory-tmpdir.ts';
 import { fileOf, schemaOf, unpack } from './released.ts';
 import { currentRoles, rolesOf, type Site } from './settings.ts';
 

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { query } from '../../app/cli/store/sql/export.ts';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { runStart, type TestBox } from '../support/box.ts';
+import { runStart, type TestBox } from '../../tools/rigs/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { useMysql } from '../support/mysql.ts';
 import { probeReleasedServices } from './refusal.ts';

@@ -5,8 +5,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import type { TestBox } from '../../tools/rigs/box.ts';
 import { authorizationOf } from '../app/services/syncstorage/support/storage-service.ts';
-import type { TestBox } from '../support/box.ts';
 
 const FIREFOX = '5882386c6d801776';
 const TRIES_MAX = 10;

@@ -1,6 +1,6 @@
 /** An operator who calls the admin page's API on a real box. */
 
-import type { TestBox } from './box.ts';
+import type { TestBox } from '../../tools/rigs/box.ts';
 
 /** Returns the URL on the start's `admin` line, which is the setup link until the first sign-in. */
 export function printedAdminUrl(box: TestBox): string {

@@ -6,7 +6,7 @@ import { openAtStart } from '../../app/storage/lazy-store.ts';
 import type { MysqlSettings } from '../../app/storage/mysql/connect.ts';
 import { openReader, openStore, type Store } from '../../app/storage/open.ts';
 import { type MysqlServer, startMysqlServer } from '../../tools/mysql/server.ts';
-import { memoryTmpdir } from './memory-tmpdir.ts';
+import { memoryTmpdir } from '../../tools/rigs/memory-tmpdir.ts';
 import { PUBLIC_URL, SESSION_IDLE_MS, SILENT } from './store-fixture.ts';
 
 /** Deadlines that a loaded host does not miss. */

@@ -1,8 +1,8 @@
 /** Runs a box (the single-host deployment) in a private network, and signs up its users there. */
 
-import type { TestFirefox } from './firefox.ts';
+import type { TestFirefox } from '../../tools/rigs/firefox.ts';
+import { submitForm, until } from '../../tools/rigs/syncing-firefox.ts';
 import type { PrivateNetwork, PrivateServer } from './private-network.ts';
-import { submitForm, until } from './syncing-firefox.ts';
 
 const NODE = [process.execPath, '--disable-warning=ExperimentalWarning'];
 /** The `picl-idp` command of the current sources. */

@@ -27,7 +27,7 @@ import type { HawkProof, StretchedPassword } from '../../app/storage/commands/va
 import { openReader, openStore } from '../../app/storage/open.ts';
 import type { AccountReader, AccountStore } from '../../app/storage/ports.ts';
 import { createRemoteWriter } from '../../app/storage/remote/writer.ts';
-import { memoryTmpdir } from './memory-tmpdir.ts';
+import { memoryTmpdir } from '../../tools/rigs/memory-tmpdir.ts';
 
 export const PUBLIC_URL = 'http://accounts.example:9000';
 export const SESSION_IDLE_MS = 28 * 86_400_000;

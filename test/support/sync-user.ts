@@ -2,7 +2,7 @@
 
 import { createAccountsClient } from '../../app/client/client.ts';
 import { createAssertionKey, signClaims } from '../../app/domain/browserid/assertion-maker.ts';
-import type { TestBox } from './box.ts';
+import type { TestBox } from '../../tools/rigs/box.ts';
 
 export interface SyncUser {
   /** The BrowserID principal (`uid@host`) that services see. */

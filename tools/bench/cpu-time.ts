@@ -4,8 +4,8 @@
  */
 
 import { readFile } from 'node:fs/promises';
-import { descendantProcesses } from '../../test/support/processes.ts';
 import { parseCpuMs } from '../loadtest/targets/cpu.ts';
+import { descendantProcesses } from '../rigs/processes.ts';
 import type { Services } from './services.ts';
 
 const HASHING_PROCESS = /\bstretcher\.js\b/;

@@ -6,7 +6,7 @@ import { createHttp } from '../../app/loadtest/http.ts';
 import type { Scenario, Timed } from '../../app/loadtest/open-loop.ts';
 import { forEachConcurrent } from '../../app/platform/for-each-concurrent.ts';
 import { MIXES } from '../../regions/traffic.ts';
-import { descendantProcesses } from '../../test/support/processes.ts';
+import { descendantProcesses } from '../rigs/processes.ts';
 import { missingBaseCheckout, readBaseCheckout } from './base-checkout.ts';
 import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { startWithNpm } from './box/start.ts';

@@ -1,7 +1,7 @@
 /** Measures the memory use of a process tree. */
 
 import { readFile } from 'node:fs/promises';
-import { descendantProcesses } from '../../test/support/processes.ts';
+import { descendantProcesses } from '../rigs/processes.ts';
 
 /** Returns the total proportional set size (PSS) of a process and its descendants, in MB. */
 export function measureTreeMemory(pid: number): Promise<number> {

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
-import { EXECUTABLE, startBrowser } from '../../test/support/browser.ts';
+import { EXECUTABLE, startBrowser } from '../rigs/browser.ts';
 import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { descendantProcesses } from '../../test/support/processes.ts';
+import { descendantProcesses } from '../rigs/processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const OUTPUT_TAIL_BYTES_MAX = 2000;

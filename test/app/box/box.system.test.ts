@@ -13,8 +13,8 @@ import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { httpGet } from '../../../app/box/health-checks.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
-import { runStart, startBox, type TestBox } from '../../support/box.ts';
-import { descendantProcesses, signalProcess } from '../../support/processes.ts';
+import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { descendantProcesses, signalProcess } from '../../../tools/rigs/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { eventually } from '../../support/until.ts';
 

@@ -7,12 +7,12 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { identityOf, isAlive } from '../../../tools/prove/cluster/process-identity.ts';
 import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
+import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { signalProcess } from '../../../tools/rigs/processes.ts';
 import { probeReleasedServices } from '../../releases/refusal.ts';
 import { enroll } from '../../support/authenticator.ts';
-import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
-import { signalProcess } from '../../support/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { eventually } from '../../support/until.ts';
 

@@ -1,7 +1,7 @@
 /** Tests that `--store cassandra` fails early when the box cannot run Cassandra. */
 
 import { describe, expect, test } from '@jest/globals';
-import { runStart } from '../../support/box.ts';
+import { runStart } from '../../../tools/rigs/box.ts';
 
 const TEST_TIMEOUT_MS = 60_000;
 

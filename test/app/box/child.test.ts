@@ -5,8 +5,8 @@ import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { startPeriodicJob } from '../../../app/box/periodic-job.ts';
 import { startChild } from '../../../app/platform/child.ts';
+import { signalProcess } from '../../../tools/rigs/processes.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
-import { signalProcess } from '../../support/processes.ts';
 import { until } from '../../support/until.ts';
 
 const SPAWN_TIMEOUT_MS = 60_000;

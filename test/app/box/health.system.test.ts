@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { type BoxCertificate, openCertificate } from '../../../app/box/certificate.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import { createKeyring } from '../../../app/services/dbwriter/keyring.ts';
-import { descendantProcesses } from '../../support/processes.ts';
+import { descendantProcesses } from '../../../tools/rigs/processes.ts';
 import { until } from '../../support/until.ts';
 import { runAsService, type ServiceRun } from './children/system-service.ts';
 

@@ -2,8 +2,8 @@
 
 import { afterAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { findAccess, readAssignment } from '../../releases/users.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 
 const START_MS_MAX = 400_000;

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../../app/cli/assignments/commands.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
 import { until } from '../../support/until.ts';

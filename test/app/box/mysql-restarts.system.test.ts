@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { createSyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';

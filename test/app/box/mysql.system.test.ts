@@ -20,11 +20,11 @@ import { assertMysqlSchema, migrateMysql, pendingMysqlMigrations } from '../../.
 import { STATEMENTS } from '../../../app/storage/mysql/migrations/0001-schema.ts';
 import { accountRow } from '../../../app/storage/sql/account-operations.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
-import { startBox } from '../../support/box.ts';
+import { startBox } from '../../../tools/rigs/box.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { command, record } from '../../support/cli/backups.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../support/cli/stopped-box.ts';
-import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 import { emptyDatabase, useMysql } from '../../support/mysql.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { tempDir } from '../../support/temp-dir.ts';

@@ -1,10 +1,10 @@
 /** Syncs two real Firefox instances through one reverse proxy that routes to the three ports by path, as older guides did. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { hasFirefox, type TestFirefox } from '../../support/firefox.ts';
-import { type RecordingForwarder, startRecordingForwarder } from '../../support/recording-forwarder.ts';
-import { signUp, startSyncingFirefox, syncs } from '../../support/syncing-firefox.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { type RecordingForwarder, startRecordingForwarder } from '../../../tools/rigs/recording-forwarder.ts';
+import { signUp, startSyncingFirefox, syncs } from '../../../tools/rigs/syncing-firefox.ts';
 
 const STEP_MS = 120_000;
 const ANA = { email: 'ana@example.org', password: 'a long password' };

@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../../app/cli/assignments/commands.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { callStorageNode, type StorageNode, startStorageNode } from '../../support/storage-node.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';

@@ -7,7 +7,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from '@jest/globals';
 import { storageAuthorization } from '../../../app/box/node-secrets/node-request.ts';
 import { findPorts } from '../../../app/box/ports.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';

@@ -1,7 +1,7 @@
 /** Exchanges the output of `picl-idp assertions` for tokens. Slow, because it starts a real box. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 
 const START_MS = 60_000;

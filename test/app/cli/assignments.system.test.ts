@@ -8,7 +8,7 @@ import { pino } from 'pino';
 import { startPurging } from '../../../app/box/storage-nodes.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../../app/cli/assignments/commands.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import {
   callStorageNode,

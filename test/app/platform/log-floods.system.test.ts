@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { type LogObject, readJsonLine } from '../../../app/platform/log-lines.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { until } from '../../support/until.ts';
 
 jest.setTimeout(300_000);

@@ -7,7 +7,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent, request } from 'undici';
-import { signalProcess } from '../../support/processes.ts';
+import { signalProcess } from '../../../tools/rigs/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { type Program, runProgram } from './children/run-program.ts';

@@ -8,10 +8,10 @@ import { checkSchemas, writeRecordsMarker } from '../../../app/box/data-checks.t
 import { type DataFolder, openDataFolder } from '../../../app/box/data-folder.ts';
 import { toStartFailure } from '../../../app/box/start-errors.ts';
 import { migrateCommand } from '../../../app/cli/migrate.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { record } from '../../support/cli/backups.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { makeStoppedBox } from '../../support/cli/stopped-box.ts';
-import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { openEmbedded } from './sql/temporary.ts';
 

@@ -12,7 +12,7 @@ import { promote, sequencesAfterPromotion, switchover, type Topology } from '../
 import { openSelfManaged } from '../../../cli/mysql/region/self-managed.ts';
 import { createLink, type Link } from '../../../tools/mysql/link.ts';
 import { type MysqlPair, REGIONS, startMysqlPair } from '../../../tools/mysql/pair.ts';
-import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { until } from '../../support/until.ts';
 

@@ -13,9 +13,9 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
-import { descendantProcesses } from '../../support/processes.ts';
+import { descendantProcesses } from '../../../tools/rigs/processes.ts';
+import { readUnit } from '../../../tools/rigs/unit-file.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { readUnit } from '../../support/unit-file.ts';
 
 const TEST_TIMEOUT_MS = 60_000;
 const STARTUP_TIMEOUT_MS = 30_000;

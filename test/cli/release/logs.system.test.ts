@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
+import { readUnit, serviceNames, UNITS_FOLDER } from '../../../tools/rigs/unit-file.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { readUnit, serviceNames, UNITS_FOLDER } from '../../support/unit-file.ts';
 
 /** Low-volume units that log only to the systemd journal. */
 const WITHOUT_FOLDER = [

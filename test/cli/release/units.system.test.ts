@@ -5,8 +5,8 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from '@jest/globals';
+import { readUnit, serviceNames, UNITS_FOLDER } from '../../../tools/rigs/unit-file.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { readUnit, serviceNames, UNITS_FOLDER } from '../../support/unit-file.ts';
 
 const run = promisify(execFile);
 /** In tenths: a `systemd-analyze security` score of 3.0. */

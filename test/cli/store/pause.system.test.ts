@@ -10,7 +10,7 @@ import { type MysqlPair, REGIONS, startMysqlPair } from '../../../tools/mysql/pa
 import { type MysqlServices, startMysqlServices } from '../../../tools/prove/mysql/services.ts';
 import { regionClient } from '../../../tools/prove/services/client.ts';
 import { createVerifiedAccount, PASSWORD } from '../../../tools/prove/services/fixtures.ts';
-import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { openMysqlStore as openAsDbwriter } from '../../support/mysql.ts';
 import { move, sqliteStore, type TestStore, withBoth } from './stores.ts';
 

@@ -10,11 +10,11 @@ import type { Store } from '../../../app/storage/open.ts';
 import { createCassandraExport } from '../../../cli/store/cassandra/export.ts';
 import { createCassandraImport } from '../../../cli/store/cassandra/import.ts';
 import type { Scan } from '../../../cli/store/cassandra/scan.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { TABLES } from '../../app/storage/cassandra/cql-parser.ts';
 import { simulatedCassandra } from '../../app/storage/cassandra/simulated-cassandra.ts';
 import { storeOver, withFastClock } from '../../app/storage/cassandra/test-store.ts';
 import { openEmbedded } from '../../app/storage/sql/temporary.ts';
-import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 import { PUBLIC_URL } from '../../support/store-fixture.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 

@@ -3,7 +3,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { createRandom, type Random } from '../../../tools/prove/workload/random.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { SEED } from '../../support/seed.ts';
 import { until } from '../../support/until.ts';
 import { startWorkload } from './workload.ts';

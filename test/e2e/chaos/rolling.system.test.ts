@@ -8,8 +8,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Agent, fetch as fetchWithAgent } from 'undici';
 import { createAccountsClient } from '../../../app/client/client.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { signalProcess } from '../../support/processes.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { signalProcess } from '../../../tools/rigs/processes.ts';
 
 const TEST_TIMEOUT_MS = 240_000;
 const REPLACE_TIMEOUT_MS = 90_000;

@@ -12,8 +12,8 @@ import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../../app/client/b
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
 import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { openVerifier } from '../../support/browserid-library.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { openVerifier } from '../../../tools/rigs/browserid-library.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 
 const PASSWORD = 'pässwörd of our own client';

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { waitForEmails, waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 
 interface JsSession {

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
 import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { bearerFetch } from '../../support/bearer-fetch.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 
 const PASSWORD = 'a password that no log may tell';

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import type { Page } from 'puppeteer-core';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { signIn, signUp, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 import { printedAdminUrl } from '../../support/admin.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
-import { signIn, signUp, submitForm, syncs, until } from '../../support/syncing-firefox.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(180_000);

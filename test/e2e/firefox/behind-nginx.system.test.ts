@@ -5,12 +5,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { Preferences } from '../../../app/box/firefox-preferences.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { descendantProcesses } from '../../../tools/rigs/processes.ts';
+import { signIn, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
 import { inviteUser, type PrivateBox, startPrivateBox } from '../../support/private-box.ts';
 import { createPrivateNetwork, type PrivateNetwork } from '../../support/private-network.ts';
-import { descendantProcesses } from '../../support/processes.ts';
-import { signIn, syncs, until } from '../../support/syncing-firefox.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { eventually } from '../../support/until.ts';
 

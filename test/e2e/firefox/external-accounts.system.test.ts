@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../../app/box/ports.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { signIn, signUp, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
-import { signIn, signUp, syncs, until } from '../../support/syncing-firefox.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(180_000);

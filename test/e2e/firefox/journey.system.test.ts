@@ -13,10 +13,10 @@ import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { createStorageReader } from '../../../app/services/syncstorage/store/reader.ts';
 import { toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
-import { type RecordingForwarder, startRecordingForwarder } from '../../support/recording-forwarder.ts';
-import { signIn, syncs, until } from '../../support/syncing-firefox.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { type RecordingForwarder, startRecordingForwarder } from '../../../tools/rigs/recording-forwarder.ts';
+import { signIn, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 
 const STEP_MS = 120_000;
 const EMAIL = 'ana@example.org';

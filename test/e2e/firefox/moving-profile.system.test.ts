@@ -1,10 +1,10 @@
 /** Follows the guide that moves a Firefox profile from one accounts service to another. */
 
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { signIn, signUp, startSyncingFirefox, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
-import { signIn, signUp, startSyncingFirefox, submitForm, syncs, until } from '../../support/syncing-firefox.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(240_000);

@@ -4,8 +4,8 @@
  */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 
 const STEP_MS = 90_000;
 

@@ -19,11 +19,11 @@ import { listNamespaces } from '../../../tools/prove/cluster/network.ts';
 import type { TestNode } from '../../../tools/prove/cluster/plan.ts';
 import type { TestCluster } from '../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/prove/cluster/use-cluster.ts';
+import { readUnit } from '../../../tools/rigs/unit-file.ts';
 import { becomesReady, stopProcess } from '../../../tools/service-process.ts';
 import { settingsOf } from '../../app/cassandra/node/settings.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { readUnit } from '../../support/unit-file.ts';
 import { eventually } from '../../support/until.ts';
 
 const CASSANDRA_NODE = [process.execPath, '--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts'];

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { readSegments } from '../../../app/host/log-agent/segments.ts';
 import { superviseAgent } from '../../../app/host/log-agent/stalled-agent.ts';
 import { createLogger } from '../../../app/platform/log.ts';
-import { type Agent, makeFolders, startAgent, type TestCa } from '../../app/host/log-agent/rig.ts';
+import { type Agent, makeFolders, startAgent, type TestCa } from '../../../tools/rigs/log-agent.ts';
 
 /** Shifts the clock so that a stalled agent is restarted after 30 seconds instead of the log cleaner's ten minutes. */
 const CLOCK_SHIFT_MS = 570_000;

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import axe from 'axe-core';
 import { accountsCommand } from '../../../app/cli/accounts/command.ts';
-import { hasBrowser } from '../../support/browser.ts';
+import { hasBrowser } from '../../../tools/rigs/browser.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { findViolations } from './accessibility-cases.ts';

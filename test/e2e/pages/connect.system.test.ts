@@ -9,9 +9,9 @@ import { createConnectPage } from '../../../app/box/connect-page.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import { readPages, registerPages } from '../../../app/services/webhead/pages/pages.ts';
 import { buildPages } from '../../../cli/release/pages.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { hasBrowser, problemsIn, startBrowser } from '../../../tools/rigs/browser.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../support/accounts-stand-in.ts';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { hasBrowser, problemsIn, startBrowser } from '../../support/browser.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { findViolations } from './accessibility-cases.ts';
 

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from '@jest/globals';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
-import { startBox, type TestBox } from '../../support/box.ts';
-import { problemsIn, startBareBrowser } from '../../support/browser.ts';
+import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { problemsIn, startBareBrowser } from '../../../tools/rigs/browser.ts';
 
 export const PASSWORD = 'a long password';
 export const STEP_MS = 60_000;

@@ -8,7 +8,7 @@ import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
-import { hasBrowser } from '../../support/browser.ts';
+import { hasBrowser } from '../../../tools/rigs/browser.ts';
 import { findViolations } from './accessibility-cases.ts';
 import { lostResponseCases } from './lost-response-cases.ts';
 import { newAddress, openPages, PASSWORD, STEP_MS } from './opened-pages.ts';

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
 import { createAccountsClient } from '../../../app/client/client.ts';
-import { hasBrowser } from '../../support/browser.ts';
+import { hasBrowser } from '../../../tools/rigs/browser.ts';
 import { accessibilityCases } from './accessibility-cases.ts';
 import { firefoxCases } from './firefox-cases.ts';
 import { newAddress, openPages, PASSWORD, STEP_MS } from './opened-pages.ts';

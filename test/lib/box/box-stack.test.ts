@@ -7,9 +7,9 @@ import { readAttachConfig } from '../../../app/host/boot/config.ts';
 import { imagesIn } from '../../../cli/plan/images.ts';
 import { asArray, asObject, resourcesOf, type StackResource, stacksOf } from '../../../cli/topology/assembly.ts';
 import { extractScript, readUserData } from '../../../cli/topology/user-data.ts';
+import { readUnit } from '../../../tools/rigs/unit-file.ts';
 import { OTHER_RELEASE, sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
-import { readUnit } from '../../support/unit-file.ts';
 
 const stacks = stacksOf(sharedStacks(), 'dev');
 const { machines } = sharedTopology('dev');

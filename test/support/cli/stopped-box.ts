@@ -14,8 +14,8 @@ import { createStorageReader, type StorageReader } from '../../../app/services/s
 import { createStorageWriter, type StorageWriter } from '../../../app/services/syncstorage/store/writer.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { openEmbedded } from '../../app/storage/sql/temporary.ts';
-import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 
 export interface StoppedBox {
   readonly folder: string;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
-import { startBox } from '../../support/box.ts';
+import { startBox } from '../../../tools/rigs/box.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { EXIT_CODES, RUN_MS_MAX, startLoadTest } from './run-command.ts';

@@ -8,7 +8,7 @@ import axe, { type AxeResults } from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { renderReport } from '../../../tools/loadtest/report/render.ts';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
-import { hasBrowser, startBareBrowser } from '../../support/browser.ts';
+import { hasBrowser, startBareBrowser } from '../../../tools/rigs/browser.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { emptyResult, lostZoneResult, MARKUP, withMarkup } from './report-fixture.ts';
 

@@ -3,7 +3,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { AccountsError } from '../../../app/client/errors.ts';
-import { descendantProcesses } from '../../../test/support/processes.ts';
+import { descendantProcesses } from '../../rigs/processes.ts';
 import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
 import { BENCH_PASSWORD } from '../hawk-accounts.ts';
 import { timeCommand } from '../processes.ts';

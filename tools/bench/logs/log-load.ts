@@ -5,7 +5,7 @@
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { envelope, type LogIdentities, openSender } from '../../../test/app/services/log-router/line-sender.ts';
+import { envelope, type LogIdentities, openSender } from '../../rigs/line-sender.ts';
 import { handleParentRequests } from '../parent-requests.ts';
 import { generateLines } from './sample-lines.ts';
 

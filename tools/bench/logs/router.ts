@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { logRouterSettings } from '../../../test/support/log-router.ts';
+import { logRouterSettings } from '../../rigs/log-router.ts';
 import { COMPILE_CACHE, manageProcess, pinToCore } from '../processes.ts';
 import type { Workbench } from '../workbench.ts';
 

@@ -2,7 +2,7 @@
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { makeIdentities } from '../../../test/app/services/log-router/line-sender.ts';
+import { makeIdentities } from '../../rigs/line-sender.ts';
 import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
 import { startLogBaseline, startLogLoad } from '../workers.ts';
 import { startRouter } from './router.ts';

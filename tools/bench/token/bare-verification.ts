@@ -7,7 +7,7 @@ import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { readBackedAssertion, validateAndExtractUser } from '../../../app/domain/browserid/assertion.ts';
 import { createSignatureVerifier } from '../../../app/domain/browserid/signatures.ts';
-import { verifyByLibrary } from '../../../test/support/browserid-library.ts';
+import { verifyByLibrary } from '../../rigs/browserid-library.ts';
 import { handleParentRequests } from '../parent-requests.ts';
 
 export interface Verification {
@@ -25,7 +25,7 @@ export interface Verification {
  * The npm package `browserid-crypto` imports `libs/` bundles that it does not include. The hook below resolves those
  * imports to this file.
  */
-const LIBS_REPLACEMENT = join(import.meta.dirname, '../../../test/support/browserid-crypto-libs.cjs');
+const LIBS_REPLACEMENT = join(import.meta.dirname, '../../rigs/browserid-crypto-libs.cjs');
 registerHooks({
   resolve: (specifier, context, next) =>
     next(/\/libs\/(?:all|minimal)$/.test(specifier) ? LIBS_REPLACEMENT : specifier, context),

@@ -10,10 +10,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { ASSUMPTIONS } from '../../../regions/traffic.ts';
-import { startBox } from '../../../test/support/box.ts';
-import { startFirefox } from '../../../test/support/firefox.ts';
-import { type Exchange, startRecordingForwarder } from '../../../test/support/recording-forwarder.ts';
-import { signIn, signUp, syncs } from '../../../test/support/syncing-firefox.ts';
+import { startBox } from '../../rigs/box.ts';
+import { startFirefox } from '../../rigs/firefox.ts';
+import { type Exchange, startRecordingForwarder } from '../../rigs/recording-forwarder.ts';
+import { signIn, signUp, syncs } from '../../rigs/syncing-firefox.ts';
 import { expireTimer, openTabs, TIMERS, visitPages } from './browsing.ts';
 
 /** An event is over when no request has completed for this long. */

@@ -6,7 +6,7 @@ import { beforeEach, expect, test } from '@jest/globals';
 import { createSessions, type Sessions } from '../../../../app/box/admin/sessions.ts';
 import { offerSetupLink, resetToken, revealToken } from '../../../../app/box/admin/token-file.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 let folder: string;

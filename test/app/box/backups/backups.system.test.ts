@@ -17,12 +17,12 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../../../app/box/ports.ts';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { fillCollection } from '../../../../tools/bench/storage/fill-records.ts';
+import { runStart, startBox, type TestBox } from '../../../../tools/rigs/box.ts';
+import { descendantProcesses, signalProcess } from '../../../../tools/rigs/processes.ts';
 import { stopProcess } from '../../../../tools/service-process.ts';
 import { fileOf, unpack, usersOf } from '../../../releases/released.ts';
 import { findAccount } from '../../../releases/users.ts';
-import { runStart, startBox, type TestBox } from '../../../support/box.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { descendantProcesses, signalProcess } from '../../../support/processes.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 

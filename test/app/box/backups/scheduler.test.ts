@@ -6,9 +6,9 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { type BackupFolderOptions, openBackupFolder } from '../../../../app/box/backups/backup-folder.ts';
 import { createScheduler, type StartingScheduler } from '../../../../app/box/backups/scheduler.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { ANAS, command, fillRecords, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 

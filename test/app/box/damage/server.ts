@@ -6,7 +6,7 @@ import { chmodSync, cpSync, globSync, mkdirSync, readFileSync, renameSync, write
 import { join } from 'node:path';
 import { findPorts } from '../../../../app/box/ports.ts';
 import { buildRelease } from '../../../../cli/release/build.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 

@@ -6,10 +6,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { startBox, type TestBox } from '../../../support/box.ts';
+import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
+import { hasFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
+import { signIn, signUp, startSyncingFirefox, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
-import { signIn, signUp, startSyncingFirefox, syncs } from '../../../support/syncing-firefox.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const STEP_MS = 400_000;

@@ -4,9 +4,9 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import { openAccessFiles } from '../../../../app/box/access-files.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { command } from '../../../support/cli/backups.ts';
 import { makeStoppedBox } from '../../../support/cli/stopped-box.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const LIST = 'secrets/allowed-users.json';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../../../app/platform/log-fields.ts';
 import { waitForEmails } from '../../../../tools/prove/services/mailbox.ts';
-import { startBox, type TestBox } from '../../../support/box.ts';
+import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { until } from '../../../support/until.ts';
 

@@ -20,7 +20,7 @@ import {
   makeLibraryAssertion,
   type SharedKey,
   verifyByLibrary,
-} from '../../../support/browserid-library.ts';
+} from '../../../../tools/rigs/browserid-library.ts';
 
 const AUDIENCE = 'https://token.services.mozilla.com';
 const NOW = Date.now();

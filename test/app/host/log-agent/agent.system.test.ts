@@ -12,9 +12,6 @@ import { WINDOW_LINES } from '../../../../app/host/log-agent/rsyslog.ts';
 import { restartStalledAgent, superviseAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
-import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
-import { envelopeOf, type RelpServer } from './relp-server.ts';
 import {
   type Agent,
   createTestCa,
@@ -25,7 +22,10 @@ import {
   UNPACK_TIMEOUT_MS,
   unpackPrograms,
   untilArrived,
-} from './rig.ts';
+} from '../../../../tools/rigs/log-agent.ts';
+import { envelopeOf, type RelpServer } from '../../../../tools/rigs/relp-server.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+import { until } from '../../../support/until.ts';
 
 /** Allows several agent restarts of up to ten seconds each on a busy host. */
 const TEST_TIMEOUT_MS = 300_000;

@@ -6,8 +6,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from '@jest/globals';
 import { LOG_FOLDERS } from '../../../../app/host/log-agent/folders.ts';
+import {
+  APPARMOR_FOLDER,
+  APPARMOR_PARSER,
+  PROGRAM_ENVIRONMENT,
+  UNPACK_TIMEOUT_MS,
+  unpackPrograms,
+} from '../../../../tools/rigs/log-agent.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { APPARMOR_FOLDER, APPARMOR_PARSER, PROGRAM_ENVIRONMENT, UNPACK_TIMEOUT_MS, unpackPrograms } from './rig.ts';
 
 const run = promisify(execFile);
 const RULE = readFileSync('app/host/units/picl-idp.apparmor', 'utf8');

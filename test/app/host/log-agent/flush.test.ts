@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import { waitUntilSent } from '../../../../app/host/log-agent/flush.ts';
 import type { LogFolders } from '../../../../app/host/log-agent/folders.ts';
+import { readUnit, serviceNames } from '../../../../tools/rigs/unit-file.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { readUnit, serviceNames } from '../../../support/unit-file.ts';
 
 const AGENT = readUnit('picl-idp-log-agent.service');
 

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { rewindJournal } from '../../../../app/host/log-agent/journal-position.ts';
-import { envelopeOf } from './relp-server.ts';
 import {
   createTestCa,
   JOURNAL_WRITER,
@@ -18,7 +17,8 @@ import {
   UNPACK_TIMEOUT_MS,
   unpackPrograms,
   untilArrived,
-} from './rig.ts';
+} from '../../../../tools/rigs/log-agent.ts';
+import { envelopeOf } from '../../../../tools/rigs/relp-server.ts';
 
 const run = promisify(execFile);
 const TEST_TIMEOUT_MS = 180_000;

@@ -19,7 +19,7 @@ import { resolveConflicts } from '../../../../app/services/dbwriter/assignments/
 import { createStorageClient } from '../../../../app/services/syncstorage/client.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { addAccount, deleteAccount, findUser, setPassword } from '../../../support/stores.ts';

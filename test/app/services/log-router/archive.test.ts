@@ -13,11 +13,11 @@ import { openBucket } from '../../../../app/services/log-router/archive/store-ob
 import { createRequestSigner } from '../../../../app/services/log-router/aws-requests.ts';
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
 import type { QueueReader } from '../../../../app/services/log-router/queue/reader.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { envelope } from '../../../../tools/rigs/line-sender.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { type FakeS3, linesOf, startFakeS3 } from './fake-s3.ts';
-import { envelope } from './line-sender.ts';
 
 const log = pino({ level: 'silent' });
 const at = (time: string) => Date.parse(`2026-12-22T${time}Z`);

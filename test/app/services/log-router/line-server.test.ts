@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { listenForLines } from '../../../../app/services/log-router/line-server.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { type LogIdentities, makeIdentities, openSender, writeIdentity } from '../../../../tools/rigs/line-sender.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
-import { type LogIdentities, makeIdentities, openSender, writeIdentity } from './line-sender.ts';
 
 const folder = tempDir(memoryTmpdir());
 let ours: LogIdentities;

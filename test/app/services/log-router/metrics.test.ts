@@ -6,10 +6,10 @@ import { pino } from 'pino';
 import { DAY_SECONDS } from '../../../../app/platform/durations.ts';
 import { type PutMetrics, sendMetrics } from '../../../../app/services/log-router/metrics/send-metrics.ts';
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { envelope } from '../../../../tools/rigs/line-sender.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
-import { envelope } from './line-sender.ts';
 
 const NOW = Date.parse('2026-12-22T12:00:00.000Z');
 const RESTART = { figures: { 'restarts.worker': 1 } };

@@ -10,7 +10,7 @@ import { findFiles } from '../../../../app/services/log-router/queue/files.ts';
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
 import { positionFile } from '../../../../app/services/log-router/queue/position-file.ts';
 import { createReader, type QueueReader } from '../../../../app/services/log-router/queue/reader.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const MIB = 2 ** 20;

@@ -11,11 +11,11 @@ import { createSearchClient, type LineToStore } from '../../../../app/services/l
 import { createDelivery } from '../../../../app/services/log-router/search/deliver.ts';
 import { createDeadLetterFile, type DeadLetterFile } from '../../../../app/services/log-router/search/refused-lines.ts';
 import { sendToSearch } from '../../../../app/services/log-router/search/send-to-search.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { envelope } from '../../../../tools/rigs/line-sender.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { type FakeSearch, startFakeSearch } from './fake-search.ts';
-import { envelope } from './line-sender.ts';
 
 const NOW = Date.parse('2026-12-22T12:00:00.000Z');
 const log = pino({ level: 'silent' });

@@ -8,7 +8,7 @@ import { pino } from 'pino';
 import { startCheckpoints } from '../../../../app/services/syncstorage/store/checkpoints.ts';
 import { createCleaner } from '../../../../app/services/syncstorage/store/cleaner.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 

@@ -7,12 +7,12 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Page } from 'puppeteer-core';
 import { createAccountsClient } from '../../../../app/client/client.ts';
+import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
+import { signalProcess } from '../../../../tools/rigs/processes.ts';
+import { signIn, submitForm, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { totpCode } from '../../../support/authenticator.ts';
-import { startBox, type TestBox } from '../../../support/box.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { hasFirefox, startFirefox, type TestFirefox } from '../../../support/firefox.ts';
-import { signalProcess } from '../../../support/processes.ts';
-import { signIn, submitForm, syncs } from '../../../support/syncing-firefox.ts';
 import { eventually } from '../../../support/until.ts';
 import { dataOf, type FirefoxData } from './support/firefox-data.ts';
 

@@ -6,7 +6,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createSqliteStore } from '../../../../app/services/syncstorage/store/store.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { NODE, type SendRequest, START, serveStore } from './support/storage-service.ts';
 
 let folder: string;

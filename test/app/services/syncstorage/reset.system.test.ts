@@ -3,10 +3,10 @@
 import { createServer } from 'node:http';
 import { expect, test } from '@jest/globals';
 import { findPorts } from '../../../../app/box/ports.ts';
-import { startBox } from '../../../support/box.ts';
+import { startBox } from '../../../../tools/rigs/box.ts';
+import { hasFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
+import { signUp, startSyncingFirefox, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
-import { signUp, startSyncingFirefox, syncs } from '../../../support/syncing-firefox.ts';
 import { eventually } from '../../../support/until.ts';
 import { dataOf } from './support/firefox-data.ts';
 import { useMysqlRecords } from './support/mysql-records.ts';

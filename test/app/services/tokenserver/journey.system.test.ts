@@ -13,7 +13,7 @@ import { createAssertionKey, signClaims } from '../../../../app/domain/browserid
 import { SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { readJsonSecret } from '../../../../app/platform/secrets.ts';
-import { startBox, type TestBox } from '../../../support/box.ts';
+import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { callStorageNode, type StorageNode, startStorageNode } from '../../../support/storage-node.ts';
 
 interface Session {

@@ -7,7 +7,7 @@ import { request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
-import { startBox, type TestBox } from '../../../support/box.ts';
+import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { until } from '../../../support/until.ts';
 
 const TIME_MS = 90_000;

@@ -1,7 +1,7 @@
 /** Tests the webhead's own warning about strict Hawk, which is the only one that a cluster logs. */
 
 import { expect, test } from '@jest/globals';
-import { startBox } from '../../../support/box.ts';
+import { startBox } from '../../../../tools/rigs/box.ts';
 
 test('a webhead with strict Hawk starts, and only one of its processes warns that it locks out Firefox', async () => {
   const box = await startBox({ parameters: ['--hawk-skew', '60', '--processes', '2'] });

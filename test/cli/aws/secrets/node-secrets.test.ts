@@ -11,8 +11,8 @@ import { fillSecrets } from '../../../../cli/aws/secrets/fill.ts';
 import { sharesNodeSecrets } from '../../../../cli/aws/secrets/node-secrets.ts';
 import type { SecretStore } from '../../../../cli/aws/secrets/secret-store.ts';
 import { openFileStore, secretFile } from '../../../../cli/keys/file-store.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { fixtureEnvironment } from '../../../fixtures/environments.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const ALL = declaredSecrets(fixtureEnvironment('prod'));

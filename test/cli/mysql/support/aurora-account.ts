@@ -11,12 +11,12 @@ import { rdsOperations } from '../../../../tools/rehearse/aurora/operations.ts';
 import type { Operations } from '../../../../tools/rehearse/aws/api-proxy.ts';
 import { AwsApiError } from '../../../../tools/rehearse/aws/response.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { createDeployment } from '../../../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../../../tools/trial/try-deploy.ts';
 import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 import { mysqltest } from '../../../fixtures/regions/mysqltest.ts';
 import { startAwsApi } from '../../../support/aws-api.ts';
-import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
 import { checkout, type RunResult, temporaryFolder } from '../../../support/stacks/checkout.ts';
 import { stacksAfter } from '../../../support/topology/synthesized.ts';
 

@@ -5,9 +5,9 @@
 
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { startFirefox } from '../../../../tools/rigs/firefox.ts';
+import { signIn, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { dataOf } from '../../../app/services/syncstorage/support/firefox-data.ts';
-import { startFirefox } from '../../../support/firefox.ts';
-import { signIn, syncs } from '../../../support/syncing-firefox.ts';
 
 export type FirefoxAction = keyof typeof actions;
 

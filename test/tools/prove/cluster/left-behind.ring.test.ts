@@ -12,8 +12,8 @@ import { identityOf, isAlive, type ProcessIdentity } from '../../../../tools/pro
 import { runFiles } from '../../../../tools/prove/cluster/run-files.ts';
 import { supervisorClient } from '../../../../tools/prove/cluster/supervisor-client.ts';
 import { startTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
+import { signalProcess } from '../../../../tools/rigs/processes.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
-import { signalProcess } from '../../../support/processes.ts';
 import { until } from '../../../support/until.ts';
 
 /** Generous, for a host that is running other tests. */

@@ -1,6 +1,6 @@
 /** Helpers that run inside Firefox to manage history, passwords, tabs and add-ons, and to record storage requests. */
 
-import type { TestFirefox } from '../../../../support/firefox.ts';
+import type { TestFirefox } from '../../../../../tools/rigs/firefox.ts';
 
 /** A saved login. The tests use one per origin. */
 interface Login {

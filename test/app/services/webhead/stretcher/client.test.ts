@@ -15,7 +15,7 @@ import {
   TooManyHashes,
 } from '../../../../../app/services/webhead/stretcher/client.ts';
 import { type StretcherProcess, startStretcher } from '../../../../../app/services/webhead/stretcher/process.ts';
-import { descendantProcesses, signalProcess } from '../../../../support/processes.ts';
+import { descendantProcesses, signalProcess } from '../../../../../tools/rigs/processes.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 import { until } from '../../../../support/until.ts';

@@ -38,6 +38,14 @@ interface ServerIdentity {
   readonly privateKeyPem: string;
 }
 
+interface Frame {
+  readonly transaction: string;
+  readonly command: string;
+  readonly data: string;
+  /** The size of the whole frame in bytes. */
+  readonly length: number;
+}
+
 const HEADER = /^(\d{1,9}) ([a-z]{1,32}) (\d{1,9})/;
 const WELCOME = '200 OK\nrelp_version=0\nrelp_software=picl-idp-test\ncommands=syslog';
 
@@ -114,7 +122,7 @@ function takeFrames(socket: TLSSocket, keep: (text: string) => void, isAcknowled
 }
 
 /** @returns undefined while the frame is not complete. */
-function firstFrame(bytes: Buffer) {
+function firstFrame(bytes: Buffer): Frame | undefined {
   const [header, transaction = '', command = '', dataLength = ''] = HEADER.exec(bytes.toString('latin1', 0, 64)) ?? [];
   if (header === undefined) return undefined;
   // A frame without data has no space after its length.

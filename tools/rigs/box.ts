@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ServerCertificate } from '../../app/cli/firefox/certificate.ts';
-import { becomesReady, stopProcess } from '../../tools/service-process.ts';
+import { becomesReady, stopProcess } from '../service-process.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';
 import { descendantProcesses } from './processes.ts';
 

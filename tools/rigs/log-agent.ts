@@ -1,21 +1,17 @@
-/** Test fixtures for the log agent: a real rsyslogd, certificates, and an instance's directory layout. */
+/** Runs the log agent for tests and benchmarks: a real rsyslogd, certificates, and an instance's directory layout. */
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { LOG_FOLDERS, type LogFolders } from '../../../../app/host/log-agent/folders.ts';
-import { prepareLogAgent } from '../../../../app/host/log-agent/prepare.ts';
-import {
-  type CertifiedKey,
-  createCa,
-  createNodeCertificate,
-} from '../../../../app/platform/certificates/certificates.ts';
-import type { Log } from '../../../../app/platform/log.ts';
-import { readUnit } from '../../../support/unit-file.ts';
-import { until } from '../../../support/until.ts';
+import { LOG_FOLDERS, type LogFolders } from '../../app/host/log-agent/folders.ts';
+import { prepareLogAgent } from '../../app/host/log-agent/prepare.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
+import type { Log } from '../../app/platform/log.ts';
+import { waitUntil } from '../waiting.ts';
 import { envelopeOf, type RelpServer, startRelpServer } from './relp-server.ts';
+import { readUnit } from './unit-file.ts';
 
 const run = promisify(execFile);
 const UNIT = 'picl-idp-log-agent.service';
@@ -27,6 +23,8 @@ export const UNPACK_TIMEOUT_MS = 180_000;
 const ARRIVAL_TIMEOUT_MS = 120_000;
 /** The stop timeout of the agent's unit. */
 const STOP_TIMEOUT_MS = 20_000;
+/** For the start and the exit of the agent. The timeout only detects a hang. */
+const PROCESS_WAIT = { timeoutMs: 60_000, everyMs: 10 };
 
 const PROGRAMS = join(process.cwd(), '.cache/log-agent');
 const LIBRARIES = join(PROGRAMS, 'usr/lib', `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`);
@@ -121,7 +119,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     output += chunk;
   });
   const ended = once(child, 'exit').then(([code]) => code as number | null);
-  await until('the agent', () => existsSync(processIdFile) || child.exitCode !== null);
+  await waitUntil('the agent', () => existsSync(processIdFile) || child.exitCode !== null, PROCESS_WAIT);
   const processId = Number(readFileSync(processIdFile, 'utf8'));
   const end = async (signal: 'SIGTERM' | 'SIGKILL') => {
     await endProcess(processId, signal);
@@ -158,10 +156,10 @@ async function endProcess(processId: number, signal: 'SIGTERM' | 'SIGKILL'): Pro
   };
   if (isGone()) return;
   process.kill(processId, signal);
-  await until('the agent to exit', isGone, { timeoutMs: STOP_TIMEOUT_MS }).catch(() =>
+  await waitUntil('the agent to exit', isGone, { ...PROCESS_WAIT, timeoutMs: STOP_TIMEOUT_MS }).catch(() =>
     process.kill(processId, 'SIGKILL'),
   );
-  await until('the agent to exit', isGone);
+  await waitUntil('the agent to exit', isGone, PROCESS_WAIT);
 }
 
 /** Waits until the server has received all the lines. @returns the receive count of every line seen. */
@@ -169,7 +167,7 @@ export async function untilArrived(server: RelpServer, lines: readonly string[])
   const missing = new Set(lines);
   const times = new Map<string, number>();
   let seen = 0;
-  await until(
+  await waitUntil(
     `${lines.length} lines`,
     () => {
       for (; seen < server.frames.length; seen++) {

@@ -3,11 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
-import {
-  type CertifiedKey,
-  createCa,
-  createNodeCertificate,
-} from '../../../../app/platform/certificates/certificates.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 
 const ROUTER_NAME = 'logs.internal.example.org';
 

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { forkService, reportedPort, stopProcess } from '../../tools/service-process.ts';
+import { forkService, reportedPort, stopProcess } from '../service-process.ts';
 
 const LAST_LINES_MAX = 10;
 
@@ -25,7 +25,8 @@ export interface LogRouterProcess {
 }
 
 /** Returns settings for a router that listens on a free port. */
-export function logRouterSettings({ certificate, queueFolder, queueBytesMax = 1e9, searchUrl }: LogRouterOptions) {
+export function logRouterSettings(options: LogRouterOptions): Readonly<Record<string, string>> {
+  const { certificate, queueFolder, queueBytesMax = 1e9, searchUrl } = options;
   return {
     LOG_ROUTER_NAME: 'log-router-1',
     LOG_ROUTER_REGION: 'us-east-1',

@@ -3,10 +3,10 @@
 import type { Page } from 'puppeteer-core';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
-import { waitForEmails } from '../../tools/prove/services/mailbox.ts';
+import { waitForEmails } from '../prove/services/mailbox.ts';
+import { waitUntil } from '../waiting.ts';
 import type { TestBox } from './box.ts';
 import { startFirefox, type TestFirefox } from './firefox.ts';
-import { until as waitUntil } from './until.ts';
 
 const WAIT_TIMEOUT_MS = 45_000;
 
