@@ -22,8 +22,8 @@ import type { Authenticated, TokenAuthentication } from './token-authentication.
 
 /**
  * `sessionOrRefreshToken`: a session, or the refresh token of a browser that has no session.
- * `sessionOrPending` and `pendingOrSession`: both accept a session, even if it waits for the second factor. The first
- * word names the kind that the route expects.
+ * `sessionOrPending` and `pendingOrSession`: a session, or a pending session, which waits for the second factor. Both
+ * accept the same tokens. The first word names the kind that is looked up first, which saves reads in the usual case.
  */
 export type RouteAuthentication =
   | 'none'
@@ -125,23 +125,24 @@ interface RouteDeps {
   readonly log: Log;
 }
 
-/** A placeholder for unauthenticated requests, which dbwriters always reject. */
+/** The `proof` of a request that has no credential to forward. Dbwriters reject any command that carries it. */
 const NO_PROOF: HawkProof = { authorization: '', method: 'GET', path: '' };
 
 /**
- * Routes without a Hawk or bearer token whose success proves a credential or creates an account. Operators compare the
- * lines of the token routes with the keysigners' signatures, so none may be missing.
+ * Routes whose successful requests are always logged, even without a Hawk or bearer token, because success proves a
+ * credential or creates an account. Operators detect a compromised webhead by comparing the number of logged OAuth
+ * token requests with the number of signatures that the keysigners made, so no such log line may be dropped.
  */
-const SIGN_IN_PATHS = ['/v1/account/create', '/v1/account/login', '/v1/oauth/token', '/v1/token'];
+const ALWAYS_LOGGED_PATHS = ['/v1/account/create', '/v1/account/login', '/v1/oauth/token', '/v1/token'];
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The authenticated token. */
-    live?: unknown;
+    /** The authenticated token and its account. The type depends on the route: see `AuthResults`. */
+    auth?: unknown;
     /** The credential to forward to dbwriters. */
     proof?: HawkProof;
-    /** The client context, cached during authentication. */
-    client?: RequestContext;
+    /** The client's IP address, User-Agent and Accept-Language, cached during authentication. */
+    requestContext?: RequestContext;
   }
 }
 
@@ -175,9 +176,9 @@ export function defineRoute<
           const response = definition.handle({
             body: parseInput(body, request.body ?? {}, 'payload'),
             query: parseInput(query, request.query, 'query'),
-            auth: request.live as AuthResults[Authentication],
+            auth: request.auth as AuthResults[Authentication],
             proof: request.proof ?? NO_PROOF,
-            context: request.client ?? requestContext(request, deps.clientAddressDepth),
+            context: request.requestContext ?? requestContext(request, deps.clientAddressDepth),
             headers: request.headers,
             setHeader: (name, value) => void reply.header(name, value),
             checkPayload: () => checkPayload(request, deps.tokens),
@@ -202,16 +203,17 @@ function withEtag(responseBody: unknown, { request, reply }: { request: FastifyR
 
 /**
  * Logs each POST. GETs are not logged here, because they are mostly polling and the load balancer logs them. The log
- * has the route rather than the URL, which may contain a secret code. Lines of anonymous requests are limited.
+ * has the route rather than the URL, which may contain a secret code. Logging is rate-limited for unauthenticated
+ * requests, because anyone could otherwise flood the log.
  */
 function postRequestLogger(path: string, { pathPrefix, log }: RouteDeps) {
   const route = pathPrefix + path;
-  const isSignIn = SIGN_IN_PATHS.includes(path);
+  const logsEverySuccess = ALWAYS_LOGGED_PATHS.includes(path);
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
     const { statusCode, elapsedTime } = reply;
     const { errno } = request;
-    const isAuthenticated = request.live !== undefined || (isSignIn && statusCode === 200);
-    const target = isAuthenticated ? log : limitedLog(log, `${route} ${statusCode} ${errno}`);
+    const mustLog = request.auth !== undefined || (logsEverySuccess && statusCode === 200);
+    const target = mustLog ? log : limitedLog(log, `${route} ${statusCode} ${errno}`);
     target.info({ route, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
     done();
   };
@@ -228,10 +230,10 @@ function authenticator(
   return async (request: FastifyRequest) => {
     const { headers, method, url } = request;
     const { authorization } = headers;
-    request.client = requestContext(request, clientAddressDepth);
-    const authRequest = { authorization, method, url, clientAddress: request.client.clientAddress };
+    request.requestContext = requestContext(request, clientAddressDepth);
+    const authRequest = { authorization, method, url, clientAddress: request.requestContext.clientAddress };
     const attach = ({ live, proof }: Authenticated<unknown>) => {
-      request.live = live;
+      request.auth = live;
       request.proof = proof;
     };
     switch (authentication) {
@@ -245,18 +247,20 @@ function authenticator(
         attach(await tokens.session(authRequest));
         return;
       case 'sessionOrPending':
+        attach(await tokens.signIn(authRequest, { expectsPending: false }));
+        return;
       case 'pendingOrSession':
-        attach(await tokens.signIn(authRequest, authentication === 'pendingOrSession'));
+        attach(await tokens.signIn(authRequest, { expectsPending: true }));
         return;
       case 'sessionOrRefreshToken':
         attach(await tokens.sessionOrRefreshToken(authRequest));
         return;
       case 'sessionOrAccessToken':
-        if (hasAccessToken(authorization)) request.live = await accessTokens.authenticateRequest(authRequest);
+        if (hasAccessToken(authorization)) request.auth = await accessTokens.authenticateRequest(authRequest);
         else attach(await tokens.session(authRequest));
         return;
       case 'accessToken':
-        request.live = await accessTokens.authenticateRequest(authRequest);
+        request.auth = await accessTokens.authenticateRequest(authRequest);
         return;
       default:
         attach(await tokens.oneTimeToken(authentication, authRequest));
@@ -276,7 +280,7 @@ const EMPTY = Buffer.alloc(0);
 
 function checkPayload(request: FastifyRequest, tokens: TokenAuthentication): void {
   const { authorization, 'content-type': contentType = '' } = request.headers;
-  tokens.payload({ authorization }, { contentType, body: request.rawBody ?? EMPTY });
+  tokens.verifyPayloadHash({ authorization }, { contentType, body: request.rawBody ?? EMPTY });
 }
 
 /**
@@ -304,16 +308,21 @@ function parseInput<Schema extends z.ZodType>(
 }
 
 function inputError(issues: readonly z.core.$ZodIssue[], value: unknown, source: 'payload' | 'query') {
-  const paths = issues.map(({ path }) => path);
   const missing = issues.find(
     (issue) => issue.path.length > 0 && issue.code !== 'unrecognized_keys' && valueAt(value, issue.path) === undefined,
   );
   if (missing !== undefined) return missingParameter(missing.path.join('.'));
-  const [unknownKey] = issues.flatMap((issue) =>
-    issue.code === 'unrecognized_keys' ? issue.keys.map((key) => [...issue.path, `.${key}`].join('')) : [],
-  );
-  const keys = [unknownKey ?? (paths[0]?.join('.') || 'value')];
+  const [unknownField] = issues.flatMap(unknownFieldNames);
+  const firstInvalidField = issues[0]?.path.join('.') || 'value';
+  const keys = [unknownField ?? firstInvalidField];
   return serviceError('INVALID_PARAMETER', { extras: { validation: { source, keys } } });
+}
+
+/** Names the fields that a strict object schema does not know, for example `publicKey.foo`. */
+function unknownFieldNames(issue: z.core.$ZodIssue): string[] {
+  if (issue.code !== 'unrecognized_keys') return [];
+  const parent = issue.path.join('');
+  return issue.keys.map((key) => `${parent}.${key}`);
 }
 
 function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {

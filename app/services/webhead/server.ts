@@ -22,12 +22,14 @@ const BODY_BYTES_MAX = 16_384;
 interface WebheadServerOptions {
   readonly service: WebheadService;
   readonly corsOrigin: string;
+  /** The number of trusted proxies, which determines the client's entry in X-Forwarded-For. */
   readonly clientAddressDepth: number;
   readonly hawkSkewSeconds: number | undefined;
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
   /** Set only on a box (the single-host deployment). In other deployments, each service has a separate health check. */
   readonly boxHealth?: BoxHealth | undefined;
+  /** Set only on a box, where the token server and the storage service are served on this server's port too. */
   readonly sharing?: HttpServerOptions['sharing'];
   /** Registers the pages, one of which is at the root. */
   readonly registerPages: (app: FastifyInstance) => void;
@@ -53,9 +55,10 @@ export function createWebheadServer(options: WebheadServerOptions): FastifyInsta
   });
   keepRawBody(app);
   acceptForms(app);
-  app.decorateRequest('live', undefined);
+  // route.ts and error-responses.ts declare these properties, and set them on each request.
+  app.decorateRequest('auth', undefined);
   app.decorateRequest('proof', undefined);
-  app.decorateRequest('client', undefined);
+  app.decorateRequest('requestContext', undefined);
   app.decorateRequest('errno', undefined);
   registerHeaders(app, { corsOrigin, now });
   registerErrorHandlers(app, log);

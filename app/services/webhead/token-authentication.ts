@@ -52,7 +52,7 @@ export interface TokenAuthentication {
   /** @throws ServiceError with errno 110, 109, 111, 115 or 138, or 999 for a malformed header */
   session(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** Also accepts a session that waits for the second factor. @see findSignIn */
-  signIn(request: ClientRequest, expectsPending: boolean): Promise<Authenticated<SignInRecord>>;
+  signIn(request: ClientRequest, options: { expectsPending: boolean }): Promise<Authenticated<SignInRecord>>;
   /** Accepts a refresh token instead of a session. @throws as above */
   sessionOrRefreshToken(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** @throws as above */
@@ -64,7 +64,10 @@ export interface TokenAuthentication {
    * Verifies the Hawk payload hash. Bearer requests have none and always pass.
    * @throws ServiceError with errno 110 if the hash is missing, or 109 if it does not match
    */
-  payload(request: Pick<ClientRequest, 'authorization'>, payload: { contentType: string; body: Uint8Array }): void;
+  verifyPayloadHash(
+    request: Pick<ClientRequest, 'authorization'>,
+    payload: { contentType: string; body: Uint8Array },
+  ): void;
 }
 
 interface TokenAuthenticationOptions {
@@ -127,13 +130,13 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     return { live, proof: toProof(request) };
   };
 
-  const signIn: TokenAuthentication['signIn'] = (request, expectsPending) =>
+  const signIn: TokenAuthentication['signIn'] = (request, { expectsPending }) =>
     authenticate('sessionToken', request, (storedId, requester) =>
       findSignIn(reader, storedId, { requester, expectsPending, now: now(), maxIdleMs: sessionIdleMs }),
     );
 
   const session: TokenAuthentication['session'] = async (request) => {
-    const { live, proof } = await signIn(request, false);
+    const { live, proof } = await signIn(request, { expectsPending: false });
     const { token, account } = live;
     if (isPending(token)) throw serviceError('SECOND_FACTOR_REQUIRED');
     return { live: { token, account }, proof };
@@ -154,7 +157,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
       authenticate(kind, request, async (storedId, requester) =>
         liveOneTimeToken(await reader.oneTimeTokenWithAccount(kind, storedId, requester), { now: now() }),
       ),
-    payload: ({ authorization = '' }, payload) => {
+    verifyPayloadHash: ({ authorization = '' }, payload) => {
       if (BEARER.test(authorization)) return;
       const { hash } = readHeader(authorization);
       if (hash === undefined) throw serviceError('MISSING_PAYLOAD_AUTHENTICATION');

@@ -144,7 +144,7 @@ async function sessionHandler(
     const { uid, email, verified, generation, keysChangedAt } = (await tokens.session(hawkRequest)).live.account;
     // A request without a body is a status poll. The remaining layers belong to certificate signing.
     if (rawBody === undefined) return { email, verified, emailVerified: verified, sessionVerified: verified };
-    tokens.payload(hawkRequest, { contentType: 'application/json', body: rawBody });
+    tokens.verifyPayloadHash(hawkRequest, { contentType: 'application/json', body: rawBody });
     if (!layers.includes('validation')) return undefined;
     const { publicKey, duration: durationMs } = schema.parse(body);
     if (!layers.includes('keysigner call')) return undefined;
