@@ -17,10 +17,14 @@ const SALT_BYTES = 32;
 const TOO_MANY_HASHES_SECONDS = 10;
 
 interface PasswordCredentials {
+  /**
+   * The spelling of the email address that the client used as the salt for `authPW`. It is what the user typed, or, on
+   * a retry, the spelling that this server suggested.
+   */
   readonly email: string;
   readonly authPW: string;
-  /** The email address as the user typed it, if the client sends it. Must belong to the same account as `email`. */
-  readonly typedEmail?: string | undefined;
+  /** What the user typed, which a client may send along with a retry. It must normalize to the same as `email`. */
+  readonly originalLoginEmail?: string | undefined;
   readonly signal: AbortSignal;
   readonly requester: Requester;
 }
@@ -32,22 +36,27 @@ type PasswordRejection =
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null | undefined }
   | { readonly outcome: 'locked' | 'suspended' | 'code-required' | 'unknown-account' }
   | { readonly outcome: 'too-many-guesses'; readonly retryAfterSeconds: number }
+  // The account's salt or hashing scheme is no longer the one that the password was hashed with.
   | ({ readonly outcome: 'password-moved' } & HashParameters);
 
-type Attempt<Result extends { outcome: string }> = (
-  input: {
-    uid: string;
-    /** The normalized email address, which is the account's primary key. */
-    email: string;
-    typedEmail: string;
-    password: StretchedPassword;
-  },
+/** The input fields of a dbwriter command that verifies a password. */
+interface PasswordCommandInput {
+  readonly uid: string;
+  /** The normalized email address, which is the account's primary key. */
+  readonly email: string;
+  /** The spelling that salted `authPW`. The dbwriter learns from it which spelling works, or suggests another. */
+  readonly typedEmail: string;
+  readonly password: StretchedPassword;
+}
+
+type PasswordCommand<Result extends { outcome: string }> = (
+  input: PasswordCommandInput,
   account: AccountRecord,
 ) => Promise<Result | PasswordRejection>;
 
 /**
- * Errors that `withPassword` can throw on any route. Routes declare the errors for rate limits and for `typedEmail`
- * separately.
+ * Errors that `withPassword` can throw on any route. Routes declare TOO_MANY_REQUESTS and LOGIN_WITH_OTHER_EMAIL
+ * themselves. SECOND_FACTOR_REQUIRED occurs only on routes that accept a session, where `listRouteErrors` adds it.
  */
 export const PASSWORD_ERRORS = [
   'UNKNOWN_ACCOUNT',
@@ -60,27 +69,28 @@ export const PASSWORD_ERRORS = [
 
 /**
  * Hashes the client's password and runs a dbwriter command that verifies it.
- * @throws ServiceError with errno 102, 142, 121, 126, 120 or 103, in the order that clients expect, or 114 after too
- * many guesses
+ * @returns the command's result, which is never a rejection of the password, and the account
+ * @throws ServiceError for the first check that fails, in the order that clients expect: UNKNOWN_ACCOUNT,
+ * LOGIN_WITH_OTHER_EMAIL, ACCOUNT_LOCKED, ACCOUNT_MUST_BE_RESET, and then the error for the dbwriter's rejection, such
+ * as INCORRECT_EMAIL_CASE, INCORRECT_PASSWORD or TOO_MANY_REQUESTS
  */
 export async function withPassword<Result extends { outcome: string }>(
   service: WebheadService,
   credentials: PasswordCredentials,
-  attempt: Attempt<Result>,
-): Promise<{ ended: Exclude<Result, PasswordRejection>; account: AccountRecord }> {
+  runCommand: PasswordCommand<Result>,
+): Promise<{ result: Exclude<Result, PasswordRejection>; account: AccountRecord }> {
   const { authPW, signal, requester } = credentials;
   const account = await findAccount(service, credentials);
-  const { uid, normalizedEmail: email } = account;
   let { authSalt, verifierVersion }: HashParameters = account;
   // `password-moved` means that the salt changed during hashing, so retry once. Take the new salt from the rejection,
   // because a stale replica would return the old salt.
   for (const isLastAttempt of [false, true]) {
     throwIfResetRequired(authSalt, account);
     const password = await hashPassword(service, { authPW, authSalt, verifierVersion, signal, requester });
-    const result = await attempt({ uid, email, typedEmail: credentials.email, password }, account);
-    if (!isRejection(result)) return { ended: result as Exclude<Result, PasswordRejection>, account };
-    if (result.outcome !== 'password-moved' || isLastAttempt)
-      throw rejectionError(result, { claim: credentials, account });
+    const input = { uid: account.uid, email: account.normalizedEmail, typedEmail: credentials.email, password };
+    const result = await runCommand(input, account);
+    if (!isRejection(result)) return { result: result as Exclude<Result, PasswordRejection>, account };
+    if (result.outcome !== 'password-moved' || isLastAttempt) throw rejectionError(result, credentials, account);
     ({ authSalt, verifierVersion } = result);
   }
   throw new RangeError('unreachable: the last attempt returns or throws');
@@ -88,12 +98,14 @@ export async function withPassword<Result extends { outcome: string }>(
 
 async function findAccount(
   { reader }: WebheadService,
-  { email, typedEmail = email, requester }: PasswordCredentials,
+  { email, originalLoginEmail = email, requester }: PasswordCredentials,
 ): Promise<AccountRecord> {
-  const isSameAddress = normalizeEmail(typedEmail) === normalizeEmail(email);
-  // On a retry, `email` may be a spelling that the server suggested. Look up the account by the address that the user
-  // typed.
-  const account = await findAccountByAddress(reader, isSameAddress ? typedEmail : email, requester);
+  const isSameAddress = normalizeEmail(originalLoginEmail) === normalizeEmail(email);
+  // Two spellings of one address can find different accounts, because older releases derived their lookup keys
+  // differently. A retry must find the same account as the first request, so prefer what the user typed. If the two
+  // addresses differ, the request fails, and the lookup only decides with which error.
+  const lookupEmail = isSameAddress ? originalLoginEmail : email;
+  const account = await findAccountByAddress(reader, lookupEmail, requester);
   if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
   if (!isSameAddress) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
   if (account.lockedAt !== null) throw serviceError('ACCOUNT_LOCKED');
@@ -118,10 +130,7 @@ function isRejection(result: { outcome: string }): result is PasswordRejection {
   return REJECTION_OUTCOMES.has(result.outcome);
 }
 
-function rejectionError(
-  rejection: PasswordRejection,
-  { claim: credentials, account }: { claim: PasswordCredentials; account: AccountRecord },
-) {
+function rejectionError(rejection: PasswordRejection, credentials: PasswordCredentials, account: AccountRecord) {
   switch (rejection.outcome) {
     case 'unknown-account':
       return serviceError('UNKNOWN_ACCOUNT', { extras: { email: credentials.email } });
@@ -135,16 +144,27 @@ function rejectionError(
       return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: rejection.retryAfterSeconds } });
     case 'wrong-password':
     case 'password-moved': {
-      // The client salts the password with the email address as typed, so a different spelling makes a correct password
-      // fail. The dbwriter suggests a spelling to retry with. An older dbwriter does not, so fall back to the stored
-      // spelling.
-      const storedSpelling = account.email === credentials.email ? null : account.email;
-      const { spelling = storedSpelling } = rejection.outcome === 'wrong-password' ? rejection : {};
+      const spelling = spellingForRetry(rejection, credentials, account);
       return spelling === null
         ? serviceError('INCORRECT_PASSWORD', { extras: { email: account.email } })
         : serviceError('INCORRECT_EMAIL_CASE', { extras: { email: spelling } });
     }
   }
+}
+
+/**
+ * Returns another spelling of the email address for the client to retry with, or null if there is none. Clients salt
+ * the password with the address, so even a correct password fails with the wrong spelling.
+ */
+function spellingForRetry(
+  rejection: PasswordRejection,
+  credentials: PasswordCredentials,
+  account: AccountRecord,
+): string | null {
+  // The dbwriter's response is final, even if it is null.
+  if (rejection.outcome === 'wrong-password' && rejection.spelling !== undefined) return rejection.spelling;
+  // Older dbwriters omit the field, and so does `password-moved`. Fall back to the spelling used at sign-up.
+  return account.email === credentials.email ? null : account.email;
 }
 
 interface NewPassword extends Pick<PasswordCredentials, 'authPW' | 'signal' | 'requester'> {
@@ -155,7 +175,10 @@ interface NewPassword extends Pick<PasswordCredentials, 'authPW' | 'signal' | 'r
   readonly replaced?: AccountRecord | undefined;
 }
 
-/** Hashes a new password with a new salt. @throws ServiceError with errno 114 */
+/**
+ * Hashes a new password with a random salt, or with the salt of the account that it replaces.
+ * @throws ServiceError TOO_MANY_REQUESTS if the client's network has too many hashes queued
+ */
 export function hashNewPassword(
   service: WebheadService,
   { replaced, ...password }: NewPassword,

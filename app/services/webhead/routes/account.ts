@@ -201,12 +201,12 @@ function login(service: WebheadService): Route {
     errors: [...PASSWORD_ERRORS, 'LOGIN_WITH_OTHER_EMAIL', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
-      const { email, authPW, originalLoginEmail: typedEmail, device } = body;
+      const { email, authPW, originalLoginEmail, device } = body;
       const deviceInput = deviceCommandInput(device);
       await limiter.check({ action: 'accountLogin', clientAddress: context.clientAddress, email });
-      const { ended: loginResult, account } = await withPassword(
+      const { result, account } = await withPassword(
         service,
-        { email, authPW, typedEmail, signal, requester: context },
+        { email, authPW, originalLoginEmail, signal, requester: context },
         (credentials) =>
           writer.login({
             ...credentials,
@@ -217,9 +217,8 @@ function login(service: WebheadService): Route {
             ...deviceInput,
           }),
       );
-      if (loginResult.outcome === 'pending-session')
-        return { uid: account.uid, ...loginResult.session, ...PENDING_FIELDS };
-      const { verified, session } = loginResult;
+      if (result.outcome === 'pending-session') return { uid: account.uid, ...result.session, ...PENDING_FIELDS };
+      const { verified, session } = result;
       const stored = await readSessionDevice(service, { account, device, ...session });
       if (stored.device !== undefined && device?.id === undefined) {
         const actingSessionId = storedSessionId(session);

@@ -75,7 +75,7 @@ function startChange(service: WebheadService): Route {
     handle: async ({ auth, proof, body: { email, oldAuthPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'passwordChange', clientAddress: context.clientAddress, email });
-      const { ended: result } = await withPassword(
+      const { result } = await withPassword(
         service,
         { email, authPW: oldAuthPW, signal, requester: context },
         (credentials) =>

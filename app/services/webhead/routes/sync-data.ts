@@ -52,10 +52,8 @@ function destroy(service: WebheadService): Route {
       const signal = disconnectSignal();
       // Shares the account deletion limit, since both are rare manual actions.
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
-      const { ended: result } = await withPassword(
-        service,
-        { email, authPW, signal, requester: context },
-        (credentials) => service.writer.deleteSyncData({ ...credentials, ...(auth && { proof }), request: context }),
+      const { result } = await withPassword(service, { email, authPW, signal, requester: context }, (credentials) =>
+        service.writer.deleteSyncData({ ...credentials, ...(auth && { proof }), request: context }),
       );
       return { isStoredHere: result.outcome === 'deleted' };
     },

@@ -70,7 +70,7 @@ const session = {
 
 test('retries with the salt and version from the rejection, without a second read', async () => {
   const { ended, asked, uid } = await claim([moved, session]);
-  expect((await ended).ended).toEqual(session);
+  expect((await ended).result).toEqual(session);
   expect(asked).toEqual({
     reads: 1,
     stretchedWith: [
