@@ -24,7 +24,7 @@ interface DeviceNotice {
   readonly event: keyof typeof TTL_SECONDS;
   readonly data?: Readonly<Record<string, string>>;
   /** The stored id of the session that caused the change. Its device is not notified. */
-  readonly by?: string | undefined;
+  readonly actingSessionId?: string | undefined;
 }
 
 /** Returns the account's devices whose sessions are still valid. */
@@ -62,7 +62,7 @@ export async function devicesToNotify(
 export function notifyDevices(
   { push }: WebheadService,
   devices: Promise<readonly DeviceRecord[]>,
-  { event, data, by: actingSessionId }: DeviceNotice,
+  { event, data, actingSessionId }: DeviceNotice,
 ): void {
   const payload = JSON.stringify({ version: 1, command: `fxaccounts:${event}`, data });
   void devices.then((deviceList) =>
@@ -80,7 +80,7 @@ export function notifyDevices(
 export function notifyDisconnected(
   service: WebheadService,
   devices: Promise<readonly DeviceRecord[]>,
-  { isGone, by: actingSessionId }: { readonly isGone: (device: DeviceRecord) => boolean; readonly by: string },
+  { isGone, actingSessionId }: { readonly isGone: (device: DeviceRecord) => boolean; readonly actingSessionId: string },
 ): void {
   void devices.then((deviceList) => {
     const disconnected = deviceList.find(isGone);
@@ -88,7 +88,7 @@ export function notifyDisconnected(
       notifyDevices(service, devices, {
         event: 'device_disconnected',
         data: { id: disconnected.id },
-        by: actingSessionId,
+        actingSessionId,
       });
   });
 }

@@ -30,7 +30,7 @@ export async function withSignOutNotices<Outcome>(
       );
       notifyDisconnected(service, Promise.resolve(receivers), {
         isGone: (device) => device === removed,
-        by: token.storedId,
+        actingSessionId: token.storedId,
       });
     }
   };

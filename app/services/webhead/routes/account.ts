@@ -54,7 +54,7 @@ function deviceInputSchema({ development }: WebheadService) {
 
 type DeviceInput = z.infer<ReturnType<typeof deviceInputSchema>>;
 
-/** Converts a device from the API format to the dbwriter's. */
+/** Converts a device from the API format to the dbwriter's. Clients may send `capabilities`, but it is not stored. */
 export function toDeviceDescription({
   capabilities: _ignored,
   availableCommands,
@@ -114,10 +114,11 @@ function createAccount(service: WebheadService): Route {
     errors: ['ACCOUNT_EXISTS', 'SIGN_UP_CLOSED', 'INVALID_VERIFICATION_CODE', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
-      const { email, authPW, device, preVerified = false, redirectTo: redirect, resume: resumed } = body;
+      const { email, authPW, device, preVerified = false, redirectTo, resume } = body;
       const backDated = backDatedSession(query._createdAt, now());
       const deviceInput = deviceCommandInput(device);
       await limiter.check({ action: 'accountCreate', clientAddress: context.clientAddress, email });
+      // This read may miss an account that another region has just created. The dbwriter checks again.
       const existing = await findAccountBeforeSignUp(service.reader, email, context);
       if (existing?.verified === true) throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
       if (body.preVerifyToken !== undefined) throw serviceError('INVALID_VERIFICATION_CODE');
@@ -126,7 +127,7 @@ function createAccount(service: WebheadService): Route {
         password: await hashNewPassword(service, { authPW, signal, requester: context, replaced: existing }),
         preVerified,
         wantsKeys: query.keys,
-        mail: { service: body.service ?? query.service, redirectTo: redirect, resume: resumed },
+        mail: { service: body.service ?? query.service, redirectTo, resume },
         request: context,
         ...backDated,
         ...deviceInput,
@@ -226,7 +227,7 @@ function login(service: WebheadService): Route {
         notifyDevices(service, devicesToNotify(service, account), {
           event: 'device_connected',
           data,
-          by: actingSessionId,
+          actingSessionId,
         });
       }
       return {
@@ -306,18 +307,26 @@ function destroyAccount(service: WebheadService): Route {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
       await withPassword(service, { email, authPW, signal, requester: context }, async (credentials, account) => {
-        const devices = devicesToNotify(service, account);
+        // Start the read now, because the deletion removes the devices. It is not awaited: notifications are best
+        // effort, and must not delay the response.
+        const pendingDevices = devicesToNotify(service, account);
         const result = await service.writer.destroyAccount({
           ...credentials,
           ...(auth && { proof }),
           request: context,
         });
+        // Sign-ups with different passwords have competed for this unverified address, so the caller may be an
+        // attacker. Deleting the account would erase that fact.
         if (result.outcome === 'contested')
           throw serviceError('UNVERIFIED_ACCOUNT', {
             message: 'This address was signed up more than once: verify it before you delete the account',
           });
-        const notice = { event: 'account_destroyed', data: { uid: account.uid }, by: auth?.token.storedId } as const;
-        if (result.outcome === 'destroyed') notifyDevices(service, devices, notice);
+        if (result.outcome === 'destroyed')
+          notifyDevices(service, pendingDevices, {
+            event: 'account_destroyed',
+            data: { uid: account.uid },
+            actingSessionId: auth?.token.storedId,
+          });
         return result;
       });
       return {};

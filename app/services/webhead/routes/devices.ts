@@ -47,7 +47,7 @@ function putDevice(service: WebheadService): Route {
           notifyDevices(service, devicesToNotify(service, account), {
             event: 'device_connected',
             data,
-            by: token.storedId,
+            actingSessionId: token.storedId,
           });
           return {
             ...(await readFullDevice(service, auth, result)),

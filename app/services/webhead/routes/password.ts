@@ -123,7 +123,7 @@ function finishChange(service: WebheadService): Route {
       });
       const actingSessionId = sessionToken === undefined ? undefined : storedTokenId(sessionToken);
       if (result.outcome === 'password-set')
-        notifyDevices(service, devices, { event: 'password_changed', by: actingSessionId });
+        notifyDevices(service, devices, { event: 'password_changed', actingSessionId });
       return passwordSetBody(result);
     },
   });
