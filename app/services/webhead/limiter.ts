@@ -40,7 +40,10 @@ export function createLimiter({
 }: {
   writer: Pick<AccountWriter, 'checkLimit'>;
   enabled: boolean;
-  /** IP addresses and CIDR ranges that are exempt from the per-IP limits. */
+  /**
+   * IP addresses and CIDR ranges for which `siteOf` returns undefined. `check` does not use this list, because the
+   * dbwriter applies its own.
+   */
   exempt?: readonly string[];
   now: () => number;
   log: Log;
@@ -74,7 +77,7 @@ export function createLimiter({
   };
 }
 
-/** Returns the request's cache key for each block scope. */
+/** Returns the request's cache key for each scope of a block. The scope `address` is the client's IP address. */
 function cacheKeys({
   action,
   clientAddress,

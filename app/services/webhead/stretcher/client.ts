@@ -5,7 +5,7 @@ import { stretchPassword, type VerifierVersion } from '../../../domain/accounts/
 import type { StretchedPassword } from '../../../storage/commands/values.ts';
 import { readMessages, stretcherResponse, writeMessage } from './wire.ts';
 
-/** The stretcher's queue is full, or the process is down. */
+/** A hash was refused or abandoned: the queue is full, the stretcher is down or slow, or the client disconnected. */
 export class StretcherBusy extends Error {
   override readonly name = 'StretcherBusy';
 }
@@ -44,6 +44,7 @@ const HASH_TIMEOUT_MS = 5_000;
 
 interface StretchedKeys {
   readonly verifyHash: string;
+  /** The key for the server's layer of encryption around the user's key kB. The name comes from the onepw protocol. */
   readonly wrapwrapKey: string;
 }
 
@@ -63,7 +64,7 @@ export function connectStretcher({
   maxWaitMs: number;
   /**
    * The limit on this process's pending calls. Above it, only sites with no pending call are admitted, up to twice the
-   * limit.
+   * limit. All clients without a site count as one site here.
    */
   callsMax: number;
 }): Stretcher {
@@ -92,9 +93,8 @@ export function connectStretcher({
     });
     readMessages(newSocket, stretcherResponse, (response) => {
       finish(response.id, ({ resolve, reject }) => {
-        if (!('refused' in response)) resolve({ verifyHash: response.verifyHash, wrapwrapKey: response.wrapwrapKey });
-        else if (response.isOverShare) reject(new TooManyHashes(response.refused));
-        else reject(new StretcherBusy(`the stretcher refused: ${response.refused}`));
+        if ('refused' in response) reject(refusalError(response));
+        else resolve({ verifyHash: response.verifyHash, wrapwrapKey: response.wrapwrapKey });
       });
     });
     socket = newSocket;
@@ -117,6 +117,7 @@ export function connectStretcher({
     pending.set(id, { resolve, reject, site });
     const cancel = (reason: string) =>
       finish(id, (call) => {
+        // `gone` tells the stretcher to drop the request from its queue.
         if (socket !== undefined) writeMessage(socket, { id, gone: true });
         call.reject(new StretcherBusy(reason));
       });
@@ -143,6 +144,11 @@ export function connectStretcher({
       socket?.destroy();
     },
   };
+}
+
+/** `isOverShare` means that the client's site has used up its share of the stretcher's queue. */
+function refusalError({ refused, isOverShare }: { refused: string; isOverShare: boolean }) {
+  return isOverShare ? new TooManyHashes(refused) : new StretcherBusy(`the stretcher refused: ${refused}`);
 }
 
 function acceptsConnections(socketPath: string): Promise<boolean> {
