@@ -29,14 +29,28 @@ import { extractAuditFields, withAudit } from './command-audit.ts';
  */
 const BODY_BYTES_MAX = 3 * DEVICE_COMMAND_CHARACTERS_MAX + 16_384;
 const RETRY_AFTER_SECONDS = 5;
-/** Outcomes of commands without a token that change an account, prove a secret, or count against a rate limit. */
+/** These outcomes are logged without a rate limit, even if the client sent no token. */
 const ALWAYS_LOGGED_OUTCOMES = [
-  ...['created', 'verified', 'unlocked', 'destroyed', 'deleted', 'banned'],
-  ...['session', 'pending-session', 'started', 'redeemed', 'correct', 'code-required'],
-  ...['sent', 'wrong-password'],
+  // The command changed an account or its data, or imposed a ban.
+  'created',
+  'verified',
+  'unlocked',
+  'destroyed',
+  'deleted',
+  'banned',
+  // The client proved that it knows a password or a code.
+  'session',
+  'pending-session',
+  'started', // startPasswordChange
+  'redeemed', // redeemAuthorizationCode
+  'correct', // checkForgotOtp
+  'code-required',
+  // The request counted against a rate limit, which already bounds the number of log lines.
+  'sent',
+  'wrong-password',
 ];
 
-/** A calling service: its shared secrets and the commands that it may run. */
+/** A calling service: the secrets that it shares with the dbwriter, and the commands that it may run. */
 interface Caller {
   readonly secrets: PairSecrets;
   readonly table: CommandTable;
@@ -61,7 +75,7 @@ interface DbwriterServerOptions {
   readonly url: string;
   /** Resolves if the store is reachable. */
   readonly ping: () => Promise<void>;
-  /** Set if the store is MySQL with replicas. */
+  /** Tracks whether this dbwriter is active or on standby. Set only if the store is MySQL with replicas. */
   readonly role?: WriterRole | undefined;
   readonly writesMax: number;
   /** The key for hashing client IP addresses in the log. @default addresses are not logged */
@@ -73,10 +87,14 @@ interface DbwriterServerOptions {
 
 interface CommandRoute {
   Params: { name: string };
+  /**
+   * Services that read from a MySQL replica send the latest epoch that they know. The epoch increases whenever another
+   * MySQL server becomes the writer.
+   */
   Querystring: { epoch?: string };
 }
 
-/** Creates the server. The caller starts and closes it. */
+/** Creates the server, which does not listen yet. */
 export function createDbwriterServer(options: DbwriterServerOptions): FastifyInstance {
   const { log, callers, url, ping, role, writesMax, hashKey, now, tls, drainMs } = options;
   const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
@@ -97,7 +115,9 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   if (role !== undefined)
     app.get(WRITER_STATUS_PATH, async (request) => {
       verifier.verify(request);
-      return role.status(replicaReportSchema.safeParse(request.query).data);
+      // Services poll this route to find the active dbwriter, and report in the query how far their replica has got.
+      const replicaReport = replicaReportSchema.safeParse(request.query).data;
+      return role.status(replicaReport);
     });
 
   let writesInFlight = 0;
@@ -123,8 +143,8 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
       metricsOf(log).measure(`commands.${name}`, ms);
-      const isLimited = callerName === 'webhead' && isRepeatableByAnyone(input.data as object, outcome.outcome);
-      const target = isLimited
+      const limitsLogging = callerName === 'webhead' && couldFloodLog(input.data as object, outcome.outcome);
+      const target = limitsLogging
         ? limitedLog(log, audit.uid ?? audit.client, `command: ${name} ${outcome.outcome}`)
         : log;
       target.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
@@ -139,12 +159,16 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   return app;
 }
 
-/** Whether a client without credentials can cause a webhead's command, with this outcome, any number of times. */
-function isRepeatableByAnyone(input: { readonly proof?: unknown }, outcome: string): boolean {
+/** Whether anyone could flood the log by repeating this request, with the same outcome and without a token. */
+function couldFloodLog(input: { readonly proof?: unknown }, outcome: string): boolean {
   return input.proof === undefined && !ALWAYS_LOGGED_OUTCOMES.includes(outcome);
 }
 
-/** Runs a command only on an active dbwriter, and adds a position for callers that read from a replica. */
+/**
+ * Runs a command on replicated MySQL, if this dbwriter is active and its epoch is not older than the caller's.
+ * Afterwards, `role.commit` writes a position (the epoch and a timestamp) to the `replication` table. A caller that
+ * waits for this position to appear on its replica can then read the command's writes there.
+ */
 async function runAsWriter(
   role: WriterRole,
   { params, query }: FastifyRequest<CommandRoute>,
@@ -153,6 +177,7 @@ async function runAsWriter(
   const epoch = await role.admit(Number(query.epoch ?? 0));
   const outcome = await run();
   const position = UNTRACKED_COMMANDS.includes(params.name) ? undefined : await role.commit(epoch);
+  // Only a caller that sends an epoch expects the position. Its `startRoutingCaller` unwraps the outcome again.
   return query.epoch === undefined ? outcome : { outcome, position };
 }
 
@@ -169,6 +194,7 @@ function registerErrorHandlers(app: FastifyInstance, log: Log): void {
       limited.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
       return reply.code(error.statusCode).send({ error: error.message });
     }
+    // `withTimeout` throws this error, for example if the store does not respond to the heartbeat's ping.
     if (error.name === 'CallTimedOut') {
       limited.warn({ statusCode: 503, reason: 'no answer in time' }, 'refused a call');
       return reply.code(503).send({ error: 'no answer in time' });
