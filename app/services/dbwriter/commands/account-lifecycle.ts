@@ -72,7 +72,7 @@ export function createAccountLifecycle(
         outcome: 'created',
         uid,
         verified,
-        session: session.shown,
+        session: session.clientFields,
         ...(deviceId === undefined ? {} : { deviceId }),
       };
     },

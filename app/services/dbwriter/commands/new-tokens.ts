@@ -22,13 +22,22 @@ import type { CommandContext } from './context.ts';
 
 type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
 
-/** Identifies the sign-in, session or authorization code that a credential was issued from. */
+/**
+ * Where a credential comes from. {@link SessionRecord} has the details.
+ * - `lineage`: the chain of signed-in clients that led to it, if another credential issued it.
+ * - `origin`: the authorization code that was exchanged for it, or the password change or reset that it came with.
+ * - `passwordOnlyAt`: the time of the original sign-in, if that sign-in passed no second factor.
+ */
 type Provenance = Pick<SessionRecord, 'lineage' | 'origin' | 'passwordOnlyAt'>;
 
 interface KeyOptions {
   readonly secrets: AccountSecrets;
+  /** Derived from the password. It removes the server's layer of encryption from `secrets.wrapWrapKb`. */
   readonly wrapwrapKey: Hex;
-  /** The account has no second factor, as far as this region knows. The token stops working when it gets one. */
+  /**
+   * True if the account has no second factor in this region's copy, which may be stale. The key fetch token is then
+   * rejected as soon as the account is seen to have one.
+   */
   readonly isPasswordOnly: boolean;
 }
 
@@ -44,7 +53,7 @@ interface NewSessionOptions extends Provenance {
 
 /**
  * Creates a session, plus a key fetch token if requested. The tokens themselves are never stored.
- * @returns the session's stored id and, in `shown`, the fields to send to the client.
+ * @returns the session's stored id and the fields to send to the client
  */
 export async function issueSession(
   context: CommandContext,
@@ -62,10 +71,10 @@ export async function issueSession(
     scope: null,
     ...provenance,
   };
-  await storeCredential(context, account, { holder: credential, request, events });
+  await storeCredential(context, account, { credential, request, events });
   return {
     storedId,
-    shown: {
+    clientFields: {
       sessionToken: token,
       authAt: Math.floor(authenticatedAt / 1000),
       ...(keyFetchToken === undefined ? {} : { keyFetchToken }),
@@ -79,8 +88,9 @@ export async function issuePendingSession(
   { account, keys, service }: Pick<NewSessionOptions, 'account' | 'keys'> & { readonly service: string | undefined },
 ): Promise<{ sessionToken: Hex; authAt: number; keyFetchToken?: Hex }> {
   const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
-  const fields = { kind: 'pendingSession', tokenId, sealedHawkKey, payload: service ?? null, triesLeft: 0 } as const;
-  const record = buildOneTimeTokenRecord(context, account, fields);
+  // The service is kept for the login event, which is published only after the second factor.
+  const payload = service ?? null;
+  const record = buildOneTimeTokenRecord(context, account, { kind: 'pendingSession', tokenId, sealedHawkKey, payload });
   await context.store.createOneTimeToken(record, account);
   return {
     sessionToken: token,
@@ -101,29 +111,31 @@ interface NewRefreshTokenOptions extends Provenance {
 export async function issueRefreshToken(
   context: CommandContext,
   account: TokenOwner,
-  { request, token: presetToken, ...client }: NewRefreshTokenOptions,
+  { request, token: presetToken, ...grantFields }: NewRefreshTokenOptions,
 ): Promise<{ readonly token: Hex; readonly storedId: Hex }> {
   const { token, tokenId } = generateToken(context, 'refreshToken', presetToken);
   // Older releases mistake a refresh token's row for a session. Store a random Hawk key that no client knows, so that
   // the token cannot sign requests as a session there.
   const sealedHawkKey = sealHawkKey(context.random(TOKEN_BYTES), tokenId);
-  const credential = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
-  await storeCredential(context, account, { holder: credential, request, events: [] });
+  const credential = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...grantFields };
+  await storeCredential(context, account, { credential, request, events: [] });
   return { token, storedId: credential.storedId };
 }
 
 type NewCredential = Pick<SessionRecord, 'storedId' | 'sealedHawkKey' | 'createdAt' | 'clientId' | 'scope'> &
   Provenance;
 
+interface StoreCredentialOptions {
+  readonly credential: NewCredential;
+  readonly request: RequestContext;
+  readonly events: readonly AccountEvent[];
+}
+
 /** Stores a new session or refresh token. */
 export async function storeCredential(
   { store, now }: CommandContext,
   { uid, generation, normalizedEmail }: TokenOwner,
-  {
-    holder: credential,
-    request,
-    events,
-  }: Pick<NewSessionOptions, 'request' | 'events'> & { readonly holder: NewCredential },
+  { credential, request, events }: StoreCredentialOptions,
 ): Promise<void> {
   const nullFields = { syncedAt: null, deviceId: null, deadAt: null };
   const commonFields = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...nullFields };
@@ -138,6 +150,12 @@ export function issueAuthorizationCode(context: TokenDeps, account: TokenOwner, 
 type TokenDeps = Pick<CommandContext, 'store' | 'now' | 'random'>;
 
 /**
+ * A key fetch token has no tries to count, so its `triesLeft` column stores `isPasswordOnly` instead, as this value or
+ * as 0. The flag cannot go into the payload, because older releases would misread it there.
+ */
+const PASSWORD_ONLY_FLAG = 1;
+
+/**
  * Creates a key fetch token and a key bundle that only this token can decrypt. With `waitsFor`, the token works only
  * while a session with that stored id is valid.
  * @returns the token in hex
@@ -148,10 +166,11 @@ export async function issueKeyFetchToken(
   { secrets, wrapwrapKey, isPasswordOnly, waitsFor }: KeyOptions & { readonly waitsFor?: Hex },
 ): Promise<Hex> {
   const { token, tokenId, sealedHawkKey, bundleKey } = generateToken(context, 'keyFetchToken');
+  // The key kB is stored wrapped twice, by the client and by the server. Only the client can remove the inner layer.
   const wrapKb = xorBytes(secrets.wrapWrapKb, Buffer.from(wrapwrapKey, 'hex'));
   const bundle = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
   const payload = waitsFor === undefined ? bundle : `${bundle}.${waitsFor}`;
-  const triesLeft = Number(isPasswordOnly);
+  const triesLeft = isPasswordOnly ? PASSWORD_ONLY_FLAG : 0;
   await context.store.createOneTimeToken(
     buildOneTimeTokenRecord(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft }),
     account,
@@ -162,7 +181,7 @@ export async function issueKeyFetchToken(
 /** Reads what {@link issueKeyFetchToken} stored. Tokens from older releases are never marked `isPasswordOnly`. */
 export function parseKeyFetchToken({ payload, triesLeft }: OneTimeTokenRecord) {
   const [bundle = '', waitsFor] = (payload ?? '').split('.');
-  return { bundle, waitsFor, isPasswordOnly: triesLeft === 1 };
+  return { bundle, waitsFor, isPasswordOnly: triesLeft === PASSWORD_ONLY_FLAG };
 }
 
 /** Creates a token that authorizes one password change or reset. @returns the token in hex */
@@ -180,10 +199,8 @@ async function issueOneTimeToken(
   { kind, payload }: { kind: Exclude<OneTimeTokenRecord['kind'], 'pendingSession'>; payload: string | null },
 ): Promise<Hex> {
   const { token, tokenId, sealedHawkKey } = generateToken(context, kind);
-  await context.store.createOneTimeToken(
-    buildOneTimeTokenRecord(context, account, { kind, tokenId, sealedHawkKey, payload, triesLeft: 0 }),
-    account,
-  );
+  const record = buildOneTimeTokenRecord(context, account, { kind, tokenId, sealedHawkKey, payload });
+  await context.store.createOneTimeToken(record, account);
   return token;
 }
 
@@ -223,8 +240,9 @@ export function decryptForgotPayload(
   { payload, storedId }: OneTimeTokenRecord,
   keyring: SealingKeyring,
 ): { token: Hex; code: Hex; typedEmail: string | null } {
-  const [keyId = '', sealed = '', emailHex = ''] = (payload ?? '').split('.');
-  const bytes = openWithKeyring(`${keyId}.${sealed}`, { keyring, context: forgotContext(storedId) });
+  // The payload has three parts, because the sealed value has two of its own: `KEYID.CIPHERTEXT`.
+  const [keyId = '', ciphertext = '', emailHex = ''] = (payload ?? '').split('.');
+  const bytes = openWithKeyring(`${keyId}.${ciphertext}`, { keyring, context: forgotContext(storedId) });
   return {
     token: bytes.toString('hex', 0, TOKEN_BYTES),
     code: bytes.toString('hex', TOKEN_BYTES),
@@ -248,13 +266,21 @@ function generateToken(
   return { token: token.toString('hex'), tokenId: id, sealedHawkKey: sealHawkKey(hawkKey, id), bundleKey };
 }
 
+interface NewOneTimeToken {
+  readonly kind: OneTimeTokenRecord['kind'];
+  readonly tokenId: Hex;
+  readonly sealedHawkKey: Hex;
+  /** The meaning depends on the kind: see {@link OneTimeTokenRecord}. */
+  readonly payload: string | null;
+  /** Only password forgot tokens and key fetch tokens use this column. @default 0 */
+  readonly triesLeft?: number;
+}
+
 function buildOneTimeTokenRecord(
   { now }: Pick<CommandContext, 'now'>,
   { uid, generation }: TokenOwner,
-  {
-    tokenId,
-    ...token
-  }: Pick<OneTimeTokenRecord, 'kind' | 'sealedHawkKey' | 'payload' | 'triesLeft'> & { tokenId: Hex },
+  { kind, tokenId, sealedHawkKey, payload, triesLeft = 0 }: NewOneTimeToken,
 ): OneTimeTokenRecord {
-  return { ...token, storedId: storedTokenId(tokenId), uid, generation, createdAt: now(), deadAt: null };
+  const storedId = storedTokenId(tokenId);
+  return { kind, sealedHawkKey, payload, triesLeft, storedId, uid, generation, createdAt: now(), deadAt: null };
 }

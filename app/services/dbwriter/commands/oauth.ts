@@ -136,7 +136,7 @@ async function redeemCode(
   return {
     outcome: 'redeemed',
     ...(refresh === undefined ? {} : { refreshToken: refresh.token }),
-    ...(newSession === undefined ? {} : { sessionToken: newSession.shown.sessionToken }),
+    ...(newSession === undefined ? {} : { sessionToken: newSession.clientFields.sessionToken }),
   };
 }
 

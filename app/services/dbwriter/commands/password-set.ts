@@ -210,12 +210,12 @@ async function completePasswordSet(
 ) {
   const { uid, verified } = account;
   if (!input.wantsSession) return { outcome: 'password-set', uid, verified } as const;
-  const { shown } = await issueSessionWithDevice(context, device, {
+  const { clientFields } = await issueSessionWithDevice(context, device, {
     account,
     request: input.request,
     events: [],
     origin,
     keys: input.wantsKeys ? keyOptions(context, { account, secrets, input }) : undefined,
   });
-  return { outcome: 'password-set', uid, verified, session: shown } as const;
+  return { outcome: 'password-set', uid, verified, session: clientFields } as const;
 }

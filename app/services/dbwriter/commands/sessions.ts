@@ -41,7 +41,7 @@ export function createSessions(context: CommandContext): SessionCommands {
         return { outcome: 'pending-session', session };
       }
       const events = await prepareSignIn(context, account, { service: eventService, request });
-      const { shown, storedId } = await issueSession(context, {
+      const { clientFields, storedId } = await issueSession(context, {
         account,
         request,
         keys,
@@ -49,7 +49,7 @@ export function createSessions(context: CommandContext): SessionCommands {
         passwordOnlyAt: now(),
       });
       await tryPutDevice(context, { uid: account.uid, sessionStoredId: storedId, device });
-      return { outcome: 'session', verified: account.verified, session: shown };
+      return { outcome: 'session', verified: account.verified, session: clientFields };
     },
 
     touchSession: async ({ proof, isForSync = false, request }) => {
@@ -128,8 +128,8 @@ export async function completePendingSession(
   if (existing === undefined) {
     const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
     // The time for security changes starts now, so that a user who was slow to find the last backup code can replace it.
-    const holder = { storedId, sealedHawkKey, createdAt: now(), clientId: null, scope: null };
-    await storeCredential(context, account, { holder, request, events });
+    const credential = { storedId, sealedHawkKey, createdAt: now(), clientId: null, scope: null };
+    await storeCredential(context, account, { credential, request, events });
   }
   // Take the token last, because the client needs it to retry after a failure.
   await store.takeOneTimeToken(kind, storedId, { deadAt: now() });
