@@ -1,6 +1,8 @@
 /**
  * Authenticates dbwriter commands with the client's original signed request (the "proof"). A service can act for a
  * client only by forwarding such a request.
+ * Only the webhead checks a signature's timestamp and nonce. A dbwriter accepts the same proof again, which allows
+ * commands to be retried.
  */
 
 import { openHawkKey, SealBroken, storedTokenId } from '../../../domain/accounts/sealing.ts';
@@ -69,16 +71,18 @@ const COMMAND_ROUTES = {
 } as const satisfies Partial<Record<CommandName, CommandRoute>>;
 export type AuthenticatedCommand = keyof typeof COMMAND_ROUTES;
 
-/** A client's signed request and its source IP address. */
 export interface SignedRequest {
+  /** The client's Authorization header, with the method and path of its HTTP request. */
   readonly proof: HawkProof;
+  /** The client's IP address. */
   readonly request: Requester;
 }
 
 /**
- * Returns the valid session that signed a request.
+ * Returns the valid session that signed a request, or the valid refresh token that the request carries. A refresh token
+ * is a bearer token, so no signature covers the method and path that the calling service reports with it.
  * @param command the command to authorize. `touchSession` accepts a request for any route.
- * @returns undefined if the signature is malformed, invalid or for another route, or if the session is expired or
+ * @returns undefined if the signature is malformed, invalid or for another route, or if the credential is expired or
  * revoked.
  */
 export async function authenticateSession(
@@ -93,6 +97,7 @@ export async function authenticateSession(
       return undefined;
     const lookup = await store.sessionWithAccount(refreshTokenId, request);
     if (lookup !== undefined) auditAccount(lookup.token.uid);
+    // Any refresh token may record its own use. The device commands require one with a Sync scope.
     const validate = command === 'touchSession' ? liveRefreshToken : liveDeviceToken;
     return validate(lookup, { now: now(), maxIdleMs: sessionIdleMs });
   }
@@ -108,11 +113,16 @@ export function authenticateSignIn(
   { proof, request: requester }: SignedRequest,
 ): Promise<LiveToken<SignInRecord> | undefined> {
   const { store, now, sessionIdleMs: maxIdleMs } = context;
-  const options = { requester, expectsPending: command === 'verifySessionCode', now: now(), maxIdleMs };
+  // This only decides which kind is looked up first. A code usually comes from a pending session.
+  const expectsPending = command === 'verifySessionCode';
+  const options = { requester, expectsPending, now: now(), maxIdleMs };
   return authenticateHawk(context, command, proof, (storedId) => findSignIn(store, storedId, options));
 }
 
-/** Returns the valid session that a request names in its body. A token id is as secret as a bearer token. */
+/**
+ * Returns the valid session whose token id a request has in its body. No signature is needed, because the id is a
+ * secret itself: the store has only its hash.
+ */
 export async function findSessionById(
   { store, now, sessionIdleMs }: CommandContext,
   { sessionTokenId, request }: { readonly sessionTokenId?: string | undefined; readonly request: Requester },
@@ -161,10 +171,10 @@ async function authenticateHawk<ValidToken extends { token: { uid: string; seale
   if (lookup === undefined) return undefined;
   auditAccount(lookup.token.uid);
   const url = new URL(context.publicUrl);
-  const request = { method, resource: path, host: url.hostname, port: portOf(url) };
+  const hawkRequest = { method, resource: path, host: url.hostname, port: portOf(url) };
   try {
     const key = openHawkKey(lookup.token.sealedHawkKey, tokenId);
-    return verifyHawkMac(key, header, request) ? { ...lookup, tokenId } : undefined;
+    return verifyHawkMac(key, header, hawkRequest) ? { ...lookup, tokenId } : undefined;
   } catch (error) {
     if (error instanceof SealBroken) return undefined;
     throw error;
