@@ -79,7 +79,7 @@ export function createAccountLifecycle(
 
     destroyAccount: async (input) => {
       const auth = await authorizePasswordAction(context, 'destroyAccount', input);
-      if (auth.outcome !== 'right') return auth;
+      if (auth.outcome !== 'correct-password') return auth;
       // A contested account cannot be deleted. Otherwise an attacker could clear the mark by deleting the account and
       // signing up again.
       if (isContested(auth.account)) return { outcome: 'contested' };
@@ -142,7 +142,7 @@ async function checkReplacement(
   // signing up again, so treat it as contested.
   if (limitOutcome === 'last') return 'contested';
   if (accountWithSecrets === undefined || isContested(accountWithSecrets)) return 'contested';
-  return checkPassword(accountWithSecrets, password, context.keyring).outcome === 'right'
+  return checkPassword(accountWithSecrets, password, context.keyring).outcome === 'correct-password'
     ? 'same-password'
     : 'contested';
 }

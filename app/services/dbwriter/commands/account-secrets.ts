@@ -86,7 +86,7 @@ export function sameCode(left: Hex, right: Hex): boolean {
 type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordCheckResult =
-  | { readonly outcome: 'right'; readonly secrets: AccountSecrets }
+  | { readonly outcome: 'correct-password'; readonly secrets: AccountSecrets }
   | { readonly outcome: 'wrong-password' }
   | ({ readonly outcome: 'password-moved' } & HashParameters);
 
@@ -108,7 +108,7 @@ export function checkPassword(
   }
   const secrets = decryptSecrets(account, keyring);
   const matches = timingSafeEqual(secrets.verifyHash, Buffer.from(password.verifyHash, 'hex'));
-  return matches ? { outcome: 'right', secrets } : { outcome: 'wrong-password' };
+  return matches ? { outcome: 'correct-password', secrets } : { outcome: 'wrong-password' };
 }
 
 type PasswordAttempt = {
@@ -121,7 +121,7 @@ type PasswordAttempt = {
 };
 
 type PasswordAuthResult =
-  | { readonly outcome: 'right'; readonly account: SealedAccountRecord; readonly secrets: AccountSecrets }
+  | { readonly outcome: 'correct-password'; readonly account: SealedAccountRecord; readonly secrets: AccountSecrets }
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null }
   | { readonly outcome: 'locked' | 'suspended' | 'unknown-account' }
   | ({ readonly outcome: 'password-moved' } & HashParameters);
@@ -150,7 +150,7 @@ async function checkPasswordAcrossRegions(
   const localResult = await checkAgainstAccount(context, localAccount, attempt);
   // Three results need no cross-region read: a correct password, a missing account (the store has already checked the
   // other regions) and a locked account (an unlock replicates quickly).
-  if (localAccount === undefined || localResult.outcome === 'right' || localResult.outcome === 'locked')
+  if (localAccount === undefined || localResult.outcome === 'correct-password' || localResult.outcome === 'locked')
     return localResult;
   // The local row may be stale, holding a previous password or a previous account.
   const account = await store
@@ -199,7 +199,7 @@ async function checkAgainstAccount(
   if (account?.uid !== uid) return { outcome: 'unknown-account' };
   if (account.lockedAt !== null) return { outcome: 'locked' };
   const checked = checkPassword(account, password, context.keyring);
-  if (checked.outcome !== 'right') return checked;
+  if (checked.outcome !== 'correct-password') return checked;
   if (openSecurity(account, context.keyring).suspendedAt !== undefined) return { outcome: 'suspended' };
   await reencryptIfOldKey(context, account, checked.secrets);
   await rememberSpelling(context, account, attempt);

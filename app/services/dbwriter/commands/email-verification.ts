@@ -80,7 +80,7 @@ export function createEmailVerification(context: CommandContext): VerificationCo
     lockAccount: async (input) => {
       if (!context.development) return { outcome: 'not-in-production' };
       const auth = await authenticatePassword(context, input);
-      if (auth.outcome !== 'right') return auth;
+      if (auth.outcome !== 'correct-password') return auth;
       const { outcome } = await lockAccount(context, auth.account);
       return { outcome: outcome === 'unknown-account' ? outcome : 'locked' };
     },

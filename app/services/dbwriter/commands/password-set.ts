@@ -31,7 +31,7 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
   return {
     startPasswordChange: async (input) => {
       const auth = await authorizePasswordAction(context, 'startPasswordChange', input);
-      if (auth.outcome !== 'right') return auth;
+      if (auth.outcome !== 'correct-password') return auth;
       const { account, secrets } = auth;
       const retryAfterSeconds = await limits.countPasswordChange(account.email);
       if (retryAfterSeconds > 0) return { outcome: 'too-many-guesses', retryAfterSeconds };

@@ -125,7 +125,7 @@ export async function authorizePasswordAction(
   { proof, ...attempt }: CommandInput<typeof command>,
 ): Promise<Awaited<ReturnType<typeof authenticatePassword>> | { readonly outcome: 'code-required' }> {
   const auth = await authenticatePassword(context, attempt);
-  if (auth.outcome !== 'right') return auth;
+  if (auth.outcome !== 'correct-password') return auth;
   const { request } = attempt;
   // A deletion cannot be undone, so it must not rely on a stale row. A password change is checked again at its finish.
   const account =

@@ -28,7 +28,7 @@ export function createSessions(context: CommandContext): SessionCommands {
   return {
     login: async (input) => {
       const auth = await authenticatePassword(context, input);
-      if (auth.outcome !== 'right') return auth;
+      if (auth.outcome !== 'correct-password') return auth;
       const account = await withUnrevokedGeneration(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
       const eventService = reason === 'signin' ? service : undefined;

@@ -21,7 +21,7 @@ export function createSyncDataCommands(
     },
     deleteSyncData: async (input) => {
       const auth = await authorizePasswordAction(context, 'deleteSyncData', input);
-      if (auth.outcome !== 'right') return auth;
+      if (auth.outcome !== 'correct-password') return auth;
       const isDeleted = await syncData?.delete(auth.account.uid);
       return { outcome: isDeleted === true ? 'deleted' : 'elsewhere' };
     },

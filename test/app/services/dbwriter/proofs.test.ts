@@ -93,7 +93,7 @@ describe('a password', () => {
     const { uid, password } = await signUp();
     const account = await fixture.store.sealedAccountByUid(uid, CONTEXT);
     if (account === undefined) throw new Error('no account');
-    expect(checkPassword(account, password, TEST_KEYRING).outcome).toBe('right');
+    expect(checkPassword(account, password, TEST_KEYRING).outcome).toBe('correct-password');
     expect(checkPassword(account, { ...password, verifyHash: '00'.repeat(32) }, TEST_KEYRING).outcome).toBe(
       'wrong-password',
     );
