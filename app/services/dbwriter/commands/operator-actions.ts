@@ -86,7 +86,7 @@ async function tryRevokeAll(
  * Raises the generation if a restore has undone {@link revokeAccountCredentials}. Token servers would otherwise reject
  * the credentials of a new sign-in along with the revoked ones.
  */
-export async function withUnrevokedGeneration(
+export async function raiseGenerationAfterRestore(
   context: CommandContext,
   account: SealedAccountRecord,
 ): Promise<SealedAccountRecord> {

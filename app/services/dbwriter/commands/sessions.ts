@@ -5,6 +5,7 @@
 
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
+import type { SecondFactor } from '../../../domain/accounts/totp.ts';
 import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
@@ -16,7 +17,7 @@ import { type CommandContext, sendNotice } from './context.ts';
 import { makeRoomForSignIn } from './credential-limits.ts';
 import { tryPutDevice } from './devices.ts';
 import { issuePendingSession, issueSession, parseKeyFetchToken, storeCredential } from './new-tokens.ts';
-import { withUnrevokedGeneration } from './operator-actions.ts';
+import { raiseGenerationAfterRestore } from './operator-actions.ts';
 import { authenticateOneTimeToken, authenticateSession, authenticateSignIn } from './proofs.ts';
 import { removeUsedRecoveryKey } from './recovery-key.ts';
 import { signOutTarget } from './sign-out.ts';
@@ -29,18 +30,20 @@ export function createSessions(context: CommandContext): SessionCommands {
     login: async (input) => {
       const auth = await authenticatePassword(context, input);
       if (auth.outcome !== 'correct-password') return auth;
-      const account = await withUnrevokedGeneration(context, auth.account);
+      const account = await raiseGenerationAfterRestore(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
-      const eventService = reason === 'signin' ? service : undefined;
-      // The reset page checks the password after a lost response, and may lose this response too.
+      const serviceToNotify = reason === 'signin' ? service : undefined;
+      // A recovery key outlives the reset that used it, until the user is known to have the new password. A sign-in
+      // shows that, but a `password_check` does not. The reset page sends one after it lost the reset's response. If it
+      // loses this response too, the user may reset again, and needs the key to keep their data.
       if (reason !== 'password_check') await removeUsedRecoveryKey(context, account, request);
       const isPasswordOnly = openSecurity(account, context.keyring).secondFactor === undefined;
       const keys = wantsKeys ? { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey, isPasswordOnly } : undefined;
       if (!isPasswordOnly) {
-        const session = await issuePendingSession(context, { account, keys, service: eventService });
+        const session = await issuePendingSession(context, { account, keys, service: serviceToNotify });
         return { outcome: 'pending-session', session };
       }
-      const events = await prepareSignIn(context, account, { service: eventService, request });
+      const events = await prepareSignIn(context, account, { service: serviceToNotify, request });
       const { clientFields, storedId } = await issueSession(context, {
         account,
         request,
@@ -78,9 +81,10 @@ async function destroySession(
   const { token, account } = auth;
   const storedId = otherTokenId === undefined ? token.storedId : storedTokenId(otherTokenId);
   if (isPending(token)) {
-    const isTaken =
-      storedId === token.storedId && (await store.takeOneTimeToken(token.kind, storedId, { deadAt: now() }));
-    return { outcome: isTaken ? 'destroyed' : 'invalid-token' };
+    // A pending session has not passed the second factor, so it may destroy only itself.
+    if (storedId !== token.storedId) return { outcome: 'invalid-token' };
+    const isConsumed = await store.takeOneTimeToken(token.kind, storedId, { deadAt: now() });
+    return { outcome: isConsumed ? 'destroyed' : 'invalid-token' };
   }
   if (storedId === token.storedId) {
     // Revoke only the session, because a client may discard it and keep using its refresh token.
@@ -89,8 +93,10 @@ async function destroySession(
   }
   const target = await store.sessionWithAccount(storedId, request);
   if (target === undefined || target.token.uid !== account.uid) return { outcome: 'invalid-token' };
+  const wasAlreadyRevoked = target.token.deadAt !== null;
+  // Sign out a revoked target too, because the credentials that were issued from it may still be valid.
   await signOutTarget(context, { token, account }, target.token);
-  return { outcome: target.token.deadAt === null ? 'destroyed' : 'invalid-token' };
+  return { outcome: wasAlreadyRevoked ? 'invalid-token' : 'destroyed' };
 }
 
 async function fetchKeys(
@@ -105,15 +111,29 @@ async function fetchKeys(
   const account = await readAccountWithSecrets(context, auth.account, signedRequest.request);
   if (account === undefined) return { outcome: 'invalid-token' };
   const { secondFactor } = openSecurity(account, context.keyring);
-  if (secondFactor !== undefined && (isPasswordOnly || auth.token.createdAt < secondFactor.enabledAt))
+  if (bypassesSecondFactor({ isPasswordOnly, createdAt: auth.token.createdAt }, secondFactor))
     return { outcome: 'invalid-token' };
   if (waitsFor !== undefined) {
     const session = await store.sessionWithAccount(waitsFor, signedRequest.request);
-    if (session?.token.deadAt !== null) return { outcome: session ? 'invalid-token' : 'unverified-account' };
+    // The session is stored only once the user passes the second factor. Until then, the token is kept for a retry.
+    if (session === undefined) return { outcome: 'unverified-account' };
+    if (session.token.deadAt !== null) return { outcome: 'invalid-token' };
   }
+  // The client has used the current password, so a recovery key that set this password is no longer needed.
   await removeUsedRecoveryKey(context, account, signedRequest.request);
   const isConsumed = await store.takeOneTimeToken('keyFetchToken', auth.token.storedId, { deadAt: now() });
   return isConsumed ? { outcome: 'keys', bundle } : { outcome: 'invalid-token' };
+}
+
+/** Whether a key fetch token was issued without a check of the second factor that the account has now. */
+function bypassesSecondFactor(
+  { isPasswordOnly, createdAt }: { readonly isPasswordOnly: boolean; readonly createdAt: number },
+  secondFactor: SecondFactor | undefined,
+): boolean {
+  if (secondFactor === undefined) return false;
+  // The time alone would miss a token from a region that had not yet received the second factor. The flag alone would
+  // miss a token from an older release, which never sets it.
+  return isPasswordOnly || createdAt < secondFactor.enabledAt;
 }
 
 /** Turns a pending session into a session with the same token. @returns false if that session is revoked */
@@ -127,11 +147,12 @@ export async function completePendingSession(
   const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
   if (existing === undefined) {
     const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
-    // The time for security changes starts now, so that a user who was slow to find the last backup code can replace it.
+    // A session may change security settings only shortly after its `createdAt` (see `isRecentSignIn`). Count from now,
+    // not from the password, so that a user who was slow to find their last backup code can still create new ones.
     const credential = { storedId, sealedHawkKey, createdAt: now(), clientId: null, scope: null };
     await storeCredential(context, account, { credential, request, events });
   }
-  // Take the token last, because the client needs it to retry after a failure.
+  // Consume the pending token last, because the client needs it to retry after a failure.
   await store.takeOneTimeToken(kind, storedId, { deadAt: now() });
   return existing === undefined || existing.token.deadAt === null;
 }
@@ -143,6 +164,7 @@ async function prepareSignIn(
   { service, request }: { readonly service: string | undefined; readonly request: RequestContext },
 ): Promise<readonly AccountEvent[]> {
   const [devices] = await Promise.all([
+    // The devices are only counted for the login event, and there is no such event without a service.
     service === undefined ? [] : context.store.devicesOf(account),
     makeRoomForSignIn(context, account),
     notifyOfNewDevice(context, account, request),
