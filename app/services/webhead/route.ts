@@ -202,9 +202,9 @@ function withEtag(responseBody: unknown, { request, reply }: { request: FastifyR
 }
 
 /**
- * Logs each POST. GETs are not logged here, because they are mostly polling and the load balancer logs them. The log
- * has the route rather than the URL, which may contain a secret code. Logging is rate-limited for unauthenticated
- * requests, because anyone could otherwise flood the log.
+ * Logs each POST. GETs are not logged here, because they are mostly polling. The log has the route rather than the URL,
+ * which may contain a secret code. Logging is rate-limited for unauthenticated requests, because anyone could otherwise
+ * flood the log.
  */
 function postRequestLogger(path: string, { pathPrefix, log }: RouteDeps) {
   const route = pathPrefix + path;
