@@ -41,35 +41,52 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       validAt,
       owner,
       slot,
+      // A streamed response also uses this, to read each further page.
       enqueue: (work) => runUserTask(uid, runUnlessEnded(request, slot, work)),
     };
     const respond = () => admitted.enqueue(() => handleRoute(request, reply, admitted));
     const sendError = (error: unknown) => void reply.send(error);
 
-    // A request without a body starts at once. Usually its whole response is then already written to the socket, and
-    // nothing remains to be watched.
     const hasBody = method === 'PUT' || method === 'POST';
-    const started = hasBody ? undefined : respond().catch(sendError);
-    if (reply.raw.writableEnded && reply.raw.writableLength === 0) {
-      slot.release();
-      return;
+    if (hasBody) {
+      const ended = watchUntilEnded(reply, user, options);
+      const handled = receiveBody(request, slot, ended, options).then(respond).catch(sendError);
+      releaseWhenDone(slot, handled, ended);
+    } else {
+      // The scheduler runs a task synchronously unless it has to wait. A read from SQLite has therefore usually written
+      // its whole response by the time `respond` returns, and nothing remains to be watched.
+      const handled = respond().catch(sendError);
+      if (isResponseWritten(reply)) slot.release();
+      else releaseWhenDone(slot, handled, watchUntilEnded(reply, user, options));
     }
-
-    const ended = watchUntilEnded(reply, user, options);
-    const handled = started ?? receiveBody(request, slot, ended, options).then(respond).catch(sendError);
-    // Release the slot only after the handler is done. Even if the client disconnects, the body stays in memory while
-    // the request is queued.
-    void handled.then(() => ended).then(slot.release);
   };
 }
 
-/** Reads the body into `request.body`. Rejects if `ended` resolves first. */
+/** Whether the response is complete, and none of it is still buffered in this process. */
+function isResponseWritten({ raw }: FastifyReply): boolean {
+  return raw.writableEnded && raw.writableLength === 0;
+}
+
+/**
+ * Releases the slot once the handler has finished and the request has ended. Both are needed: a response stays in
+ * memory until the client has read it, and a queued request keeps its body even if the client has disconnected.
+ */
+function releaseWhenDone(slot: Slot, handled: Promise<void>, ended: Promise<unknown>): void {
+  void handled.then(() => ended).then(slot.release);
+}
+
+/**
+ * Reads the body into `request.body`.
+ * @param ended resolves when the request ends. If the body is still incomplete then, its value is thrown.
+ */
 async function receiveBody(
   request: FastifyRequest,
   slot: Slot,
   ended: Promise<StorageRefused>,
   { authenticate, collectGarbageIfNeeded, throttleBody }: RequestHandlerOptions,
 ): Promise<void> {
+  // Only a user's parallel uploads are throttled. Every upload needs a garbage collection check after each chunk, which
+  // the throttle includes.
   if (slot.userHasOtherRequests()) throttleBody(request.raw);
   else request.raw.on('data', collectGarbageIfNeeded);
   request.body = await readBody(request.raw, { slot, ended });
@@ -78,8 +95,10 @@ async function receiveBody(
 }
 
 /**
- * Runs `work`, unless the request was evicted or its client disconnected while it was queued. This is not a closure of
- * the request, because V8 allocates a new prototype and hidden class each time a generator function is created.
+ * Runs `work`, unless the request was evicted or its client disconnected while it was queued.
+ *
+ * Keep this generator at the top level. If it were defined inside the request handler, V8 would allocate a new
+ * prototype and hidden class for it on every request.
  */
 function* runUnlessEnded<Result>({ raw }: FastifyRequest, slot: Slot, work: () => Task<Result>): Task<Result> {
   if (slot.isReleased() || raw.socket.destroyed) throw DISCONNECTED;

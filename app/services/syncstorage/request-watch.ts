@@ -30,7 +30,8 @@ export interface WatchOptions {
 
 /**
  * Keeps the connection limit from closing the request's connection as idle, and aborts the request if its client stalls.
- * @returns a promise that resolves when the response or connection closes, or when the request is aborted
+ * @returns a promise that resolves when the response or connection closes, or when the request is aborted. Its value is
+ * the error with which to fail any unfinished work on the request. After a normal response, that value goes unused.
  */
 export function watchUntilEnded(
   reply: FastifyReply,
