@@ -81,7 +81,7 @@ function trackResponseBytes(
   const isLongText = typeof payload === 'string' && payload.length > TEXT_CHARACTERS_MAX;
   const body = isLongText ? Buffer.from(payload) : (payload as string | Buffer | undefined);
   try {
-    user?.slot?.waitForClient(Buffer.byteLength(body ?? ''));
+    user?.slot?.markWaiting(Buffer.byteLength(body ?? ''));
   } catch (error) {
     done(error as Error);
     return;

@@ -70,7 +70,7 @@ export function readBody(
     if (needed > LIMITS.max_request_bytes) throw tooLarge();
     if (needed > buffer.byteLength) {
       const capacity = Math.max(needed, Math.min(2 * needed, declaredLength));
-      slot.waitForClient(capacity);
+      slot.markWaiting(capacity);
       buffer = buffer.transfer(capacity);
     }
     new Uint8Array(buffer).set(chunk, length);
@@ -95,7 +95,7 @@ export function readBody(
     resolve(Buffer.from(buffer, 0, length));
     buffer = new ArrayBuffer(0);
   };
-  slot.waitForClient(0);
+  slot.markWaiting(0);
   request.on('data', onData).on('end', onEnd);
   void ended.then(fail);
   return promise;

@@ -26,7 +26,7 @@ export function readingRoutes({ store: { users }, report }: RouteOptions): UserR
       const first = yield* list.first();
       if (list.mayHaveNextOffset()) {
         // The first page stays in memory meanwhile, so it counts toward the limits.
-        user.slot.waitForClient(first.length);
+        user.slot.markWaiting(first.length);
         user.slot.markProcessing();
         const offset = yield* list.findNextOffset();
         if (offset !== undefined) reply.header('x-weave-next-offset', encodeCursor(offset));
@@ -52,14 +52,14 @@ export function readingRoutes({ store: { users }, report }: RouteOptions): UserR
 function streamList(list: Listing, start: { first: Buffer; readonly user: UserRequest }): Readable {
   const { slot, enqueue } = start.user;
   const push = (bytes: Buffer) => {
-    slot.waitForClient(bytes.length);
+    slot.markWaiting(bytes.length);
     if (bytes.length > 0) stream.push(bytes);
     if (list.isDone) stream.push(null);
   };
   const stream = new Readable({
     highWaterMark: 0,
     read: () => {
-      slot.waitForClient(0);
+      slot.markWaiting(0);
       slot.markProcessing();
       const { first } = start;
       start.first = Buffer.alloc(0);

@@ -29,30 +29,30 @@ describe('admission', () => {
 
   test('a user holds at most 6 MiB, and has them back when a request ends', () => {
     const first = admit(1);
-    first.waitForClient(6 * MIB);
-    expect(() => admit(1).waitForClient(MIB)).toThrow('more than 6291456 bytes');
+    first.markWaiting(6 * MIB);
+    expect(() => admit(1).markWaiting(MIB)).toThrow('more than 6291456 bytes');
     first.release();
-    first.waitForClient(6 * MIB);
-    admit(1).waitForClient(6 * MIB);
+    first.markWaiting(6 * MIB);
+    admit(1).markWaiting(6 * MIB);
     expect(evicted).toEqual([]);
   });
 
   test('beyond 16 MiB, the large request that has waited longest for its client is ended', () => {
-    admit(1).waitForClient(1000);
+    admit(1).markWaiting(1000);
     const working = admit(2);
-    working.waitForClient(3 * MIB);
+    working.markWaiting(3 * MIB);
     working.markProcessing();
-    for (const uid of [3, 4, 5]) admit(uid).waitForClient(6 * MIB);
+    for (const uid of [3, 4, 5]) admit(uid).markWaiting(6 * MIB);
     expect(evicted).toEqual([3]);
   });
 
   test('when all bytes are being worked on, a large request is rejected and a small one admitted', () => {
     for (const slot of [1, 2, 3, 4].map(admit)) {
-      slot.waitForClient(4 * MIB);
+      slot.markWaiting(4 * MIB);
       slot.markProcessing();
     }
-    expect(() => admit(5).waitForClient(MIB)).toThrow('more than 16777216 bytes');
-    admit(5).waitForClient(1000);
+    expect(() => admit(5).markWaiting(MIB)).toThrow('more than 16777216 bytes');
+    admit(5).markWaiting(1000);
     expect(evicted).toEqual([]);
   });
 
@@ -63,25 +63,25 @@ describe('admission', () => {
   });
 
   test('the 257th request ends the one that has waited longest', () => {
-    for (let uid = 1; uid <= 257; uid += 1) admit(uid).waitForClient(0);
+    for (let uid = 1; uid <= 257; uid += 1) admit(uid).markWaiting(0);
     expect(evicted).toEqual([1]);
   });
 
   test('users who hold the most bytes lose their requests first, not an older slow upload', () => {
-    admit(1).waitForClient(100_000);
-    for (const uid of [2, 3, 4, 2, 3]) admit(uid).waitForClient(6 * MIB);
+    admit(1).markWaiting(100_000);
+    for (const uid of [2, 3, 4, 2, 3]) admit(uid).markWaiting(6 * MIB);
     expect(evicted).toEqual([2, 3, 4]);
   });
 
   test('a new upload outlasts older requests that are slightly smaller', () => {
-    for (const uid of [1, 2, 3]) admit(uid).waitForClient(4 * MIB - 1);
-    for (const uid of [4, 5]) admit(uid).waitForClient(4 * MIB);
+    for (const uid of [1, 2, 3]) admit(uid).markWaiting(4 * MIB - 1);
+    for (const uid of [4, 5]) admit(uid).markWaiting(4 * MIB);
     expect(evicted).toEqual([1]);
   });
 
   test('users who have the most requests lose theirs first, not an older slow upload', () => {
-    admit(1).waitForClient(1000);
-    for (let index = 0; index < 256; index += 1) admit(2 + (index % 32)).waitForClient(0);
+    admit(1).markWaiting(1000);
+    for (let index = 0; index < 256; index += 1) admit(2 + (index % 32)).markWaiting(0);
     expect(evicted).toEqual([2]);
   });
 });
