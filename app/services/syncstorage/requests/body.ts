@@ -18,6 +18,7 @@ const MAX_CHUNKS = 20_000;
 const MAX_BYTES_PER_ITERATION = 262_144;
 /**
  * The maximum number of paused requests. Node buffers up to 128 KiB for each, and no other limit covers that memory.
+ * Further requests are read at full speed.
  */
 const MAX_PAUSED_REQUESTS = 32;
 
@@ -32,19 +33,27 @@ const MAX_PAUSED_REQUESTS = 32;
  */
 export function createBodyThrottle(afterChunk: () => void): (request: IncomingMessage) => void {
   const paused = new Set<IncomingMessage>();
-  let bytes = 0;
-  const resume = () => {
-    bytes = 0;
+  let bytesThisIteration = 0;
+  const resumeAll = () => {
+    bytesThisIteration = 0;
     for (const request of paused) request.resume();
     paused.clear();
   };
+  /** The `data` listener of all throttled requests. Node passes the request as `this`. */
   function throttle(this: IncomingMessage, chunk: Buffer): void {
     afterChunk();
-    if (bytes === 0) setImmediate(resume);
-    bytes += chunk.length;
-    if (bytes > MAX_BYTES_PER_ITERATION && paused.size < MAX_PAUSED_REQUESTS) paused.add(this.pause());
+    if (bytesThisIteration === 0) setImmediate(resumeAll);
+    bytesThisIteration += chunk.length;
+    if (bytesThisIteration > MAX_BYTES_PER_ITERATION && paused.size < MAX_PAUSED_REQUESTS) {
+      this.pause();
+      paused.add(this);
+    }
   }
-  return (request) => void request.off('data', throttle).on('data', throttle);
+  return (request) => {
+    // An upload that is rejected midway may already be throttled, and its chunks must not count twice.
+    request.off('data', throttle);
+    request.on('data', throttle);
+  };
 }
 
 /**
@@ -56,20 +65,23 @@ export function readBody(
   request: IncomingMessage,
   { slot, ended }: { slot: Slot; ended: Promise<Error> },
 ): Promise<Buffer<ArrayBuffer>> {
-  const declaredLength = Number(request.headers['content-length'] ?? LIMITS.max_request_bytes);
-  if (declaredLength > LIMITS.max_request_bytes) return Promise.reject(tooLarge());
+  // A chunked body declares no length, so it may be as long as the limit allows.
+  const maxLength = Number(request.headers['content-length'] ?? LIMITS.max_request_bytes);
+  if (maxLength > LIMITS.max_request_bytes) return Promise.reject(tooLarge());
   const { promise, resolve, reject } = Promise.withResolvers<Buffer<ArrayBuffer>>();
   // Use a single buffer that grows as data arrives. `transfer` frees the old memory immediately, without waiting for
   // garbage collection.
   let buffer = new ArrayBuffer(0);
-  let [length, chunkCount] = [0, 0];
+  let length = 0;
+  let chunkCount = 0;
   const appendChunk = (chunk: Buffer) => {
     chunkCount += 1;
     if (chunkCount > MAX_CHUNKS) throw badRequest(`the body came in more than ${MAX_CHUNKS} pieces`);
     const needed = length + chunk.length;
     if (needed > LIMITS.max_request_bytes) throw tooLarge();
     if (needed > buffer.byteLength) {
-      const capacity = Math.max(needed, Math.min(2 * needed, declaredLength));
+      const capacity = Math.max(needed, Math.min(2 * needed, maxLength));
+      // Reserve the memory before allocating it. This throws if the in-flight limits leave no room.
       slot.markWaiting(capacity);
       buffer = buffer.transfer(capacity);
     }
@@ -93,6 +105,7 @@ export function readBody(
     slot.markProcessing();
     removeListeners();
     resolve(Buffer.from(buffer, 0, length));
+    // The caller now owns the memory. `fail` still runs when the request ends, and must not free it.
     buffer = new ArrayBuffer(0);
   };
   slot.markWaiting(0);
