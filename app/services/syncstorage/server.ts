@@ -20,8 +20,8 @@ import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
 import { formatSyncTime, laterTime, toSyncTime } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
 
-/** Body limit for dbwriter calls. Uploads have a separate limit. */
-const CALL_BYTES_MAX = 65_536;
+/** The body limit of the internal API. Uploads have a separate limit. */
+const SERVICE_CALL_BYTES_MAX = 65_536;
 
 interface ServerOptions {
   readonly log: Log;
@@ -29,16 +29,20 @@ interface ServerOptions {
   /** Triggers garbage collection if needed. Called after potentially large allocations. */
   readonly collectGarbageIfNeeded: () => void;
   readonly authenticate: (request: FastifyRequest) => Promise<Caller>;
-  /** Throws if no user could be authenticated. */
+  /** Part of the health check. Throws if this node has no secret with which to verify tokens. */
   readonly checkSecrets?: () => Promise<void>;
   /** ms since the epoch */
   readonly now: () => number;
-  /** Settings of the internal API, or undefined to disable it. */
+  /**
+   * Settings of the internal API, or undefined to disable it. Its callers are the dbwriters, the services that write
+   * the account store. They use it, for example, to have this service delete an account's Sync data.
+   */
   readonly serviceCalls?: ServiceCalls | undefined;
   /** @default 512 */
   readonly connectionsMax?: number;
   /** Bytes of request and response bodies in memory. @default 16 MiB */
   readonly bufferBytesMax?: number;
+  /** How long a shutdown waits for open connections to finish. */
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
 }
@@ -49,7 +53,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   const report = createFailureLog(log);
   const app = createHttpServer({
     log,
-    bodyBytesMax: CALL_BYTES_MAX,
+    bodyBytesMax: SERVICE_CALL_BYTES_MAX,
     requestTimeoutMs: UPLOAD_TIMEOUT_MS,
     drainMs,
     tls,
@@ -57,7 +61,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
       report({ statusCode: 404, reason: 'the path cannot be decoded' });
       sendError(reply.header(TIMESTAMP, serverTimestamp()), new StorageRefused('no such path', { statusCode: 404 }));
     },
-    malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: '0' },
+    malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: String(REASONS.other) },
   });
   const { connectionsMax = INTERNAL_LIMITS.connections } = options;
   const connections = limitConnections(app.server, (reason) => report({ reason }), connectionsMax);
@@ -87,9 +91,9 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     }
     done();
   });
-  const conflicts = createConflicts();
+  const ownerConflicts = createConflicts();
   app.addHook('onError', (request, _reply, error, done) => {
-    conflicts.note(error);
+    ownerConflicts.note(error);
     store.noteFailure?.(error);
     const failure = toLoggedFailure(error);
     if (failure !== undefined) report({ ...failure, request });
@@ -113,20 +117,26 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   if (serviceCalls !== undefined)
     app.register(async (scope) => {
       scope.addHook('onRequest', (request, reply, done) => {
-        const reason = checkCallSignature(request, serviceCalls);
+        const reason = checkServiceCallSignature(request, serviceCalls);
         if (reason === undefined) return done();
         report({ request, statusCode: 401, reason });
         reply.code(401).send({ error: reason });
       });
-      registerServiceCalls(scope, { ...options, ...serviceCalls, conflicts });
+      registerServiceCalls(scope, { ...options, ...serviceCalls, conflicts: ownerConflicts });
     });
   registerUserRoutes(app, { ...options, connections, report, throttleBody });
   return app;
 }
 
+/**
+ * Returns the error for a request that matches no route, which is normally a 404. On a few paths, however, a 404 makes
+ * Sync clients wipe their data on the server. Those paths do have routes, so a miss suggests that a proxy has rewritten
+ * the URL, and the client gets a harmless 503 instead.
+ */
 function unknownPathError({ url }: FastifyRequest, addresses: readonly string[]): StorageRefused {
+  const currentAddress = addresses.at(-1);
   return WIPE_ON_404_PATHS.test(url)
-    ? unavailable(`a proxy changes the paths below ${addresses.at(-1)}`)
+    ? unavailable(`a proxy changes the paths below ${currentAddress}`)
     : new StorageRefused('no such path', { statusCode: 404 });
 }
 
@@ -143,9 +153,10 @@ function isCostlyToDrain({ raw, headers }: FastifyRequest): boolean {
  * Converts an error to a log entry. Returns undefined for a missing record or a 304, which occur in every normal sync.
  */
 function toLoggedFailure(thrown: unknown): Failure | undefined {
-  const { statusCode, message: reason } = toStorageError(thrown);
+  const { statusCode, message } = toStorageError(thrown);
   if (thrown instanceof NoSuchRecord || statusCode === 304) return undefined;
-  return { statusCode, reason, error: statusCode >= 500 && !(thrown instanceof StorageRefused) ? thrown : undefined };
+  const isUnexpected = statusCode >= 500 && !(thrown instanceof StorageRefused);
+  return { statusCode, reason: message, error: isUnexpected ? thrown : undefined };
 }
 
 /**
@@ -165,16 +176,17 @@ function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: St
   if (statusCode === 503) reply.header('retry-after', RETRY_AFTER_SECONDS);
   if (statusCode === 401) reply.header('www-authenticate', 'Hawk');
   reply.code(statusCode);
-  return statusCode === 304 || statusCode === 412
-    ? reply.send()
-    : reply.type('application/json').send(String(REASONS[reason]));
+  if (statusCode === 304 || statusCode === 412) return reply.send();
+  const syncErrorCode = REASONS[reason];
+  return reply.type('application/json').send(String(syncErrorCode));
 }
 
 /**
- * Checks a dbwriter's signature before the body is read, so that unauthenticated callers cannot consume memory.
- * The route checks the timestamp and payload hash afterwards. @returns the error message, if any
+ * Checks the signature of a call to the internal API before its body is read, so that unauthenticated callers cannot
+ * consume memory. The route checks the timestamp and payload hash afterwards.
+ * @returns the error message, if any
  */
-function checkCallSignature(request: FastifyRequest, { url, secrets }: ServiceCalls): string | undefined {
+function checkServiceCallSignature(request: FastifyRequest, { url, secrets }: ServiceCalls): string | undefined {
   const header = parseHawkHeader(request.headers.authorization ?? '');
   if (header === undefined) return 'no Hawk signature';
   const secret = [secrets.current, secrets.previous].find((candidate) => candidate?.id === header.id);
