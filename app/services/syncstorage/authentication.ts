@@ -32,17 +32,24 @@ interface AuthenticationOptions {
 
 /**
  * Returns a function that authenticates a request, or throws StorageRefused 401. Call it before reading the body, and
- * again afterwards to verify the payload hash. The store checks the owner and revocations.
+ * again afterwards to verify the payload hash.
+ *
+ * Two checks are left to the store: that the uid belongs to the token's account (`Caller.owner`), and that the token
+ * has not been revoked (`Caller.validAt`).
+ *
+ * The Hawk timestamp and nonce are deliberately not checked. A client with a wrong clock can therefore sync, and a
+ * leaked request can be replayed until its token expires.
  */
 export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<Caller> {
   const { secrets, now } = options;
   const cache = new LRUCache<string, VerifiedToken>({ max: TOKEN_CACHE_SIZE });
 
   const resolveToken = async (id: string): Promise<VerifiedToken> => {
-    const current = await secrets.current();
+    const currentSecrets = await secrets.current();
     const cached = cache.get(id);
-    if (cached !== undefined && current.some((secret) => isSameSecret(secret, cached.signedBy))) return cached;
-    const verified = verifyToken(id, current) ?? verifyToken(id, await secrets.renewed());
+    if (cached !== undefined && currentSecrets.some((secret) => isSameSecret(secret, cached.signedBy))) return cached;
+    // If no secret matches, the token may be signed with one that was added since the secrets were last loaded.
+    const verified = verifyToken(id, currentSecrets) ?? verifyToken(id, await secrets.renewed());
     if (verified === undefined) throw unauthorized('the token is not signed with a secret of this node');
     const { payload, key, signedBy } = verified;
     const { uid, expires, node } = payload;

@@ -18,7 +18,11 @@ export interface Caller {
   readonly uid: number;
   /** When the token's credential was known to be valid, in ms since the epoch. */
   readonly validAt: number;
-  /** The first caller with an owner claims the uid, and other owners are then rejected. @default - claims nothing */
+  /**
+   * The account that the token was issued to. The first account to use a uid claims it, and others are then rejected.
+   * This protects the data if the token server assigns the uid again, as it can after a restore.
+   * @default - claims nothing
+   */
   readonly owner?: string | undefined;
 }
 

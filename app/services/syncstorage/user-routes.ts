@@ -10,7 +10,7 @@ import { StorageRefused, unavailable } from './errors.ts';
 import { createRequestHandler, type RequestHandlerOptions } from './request-handler.ts';
 import { infoRoutes } from './routes/info.ts';
 import { readingRoutes } from './routes/reading.ts';
-import type { RouteOptions } from './routes/routes.ts';
+import type { RouteOptions, UserRoutes } from './routes/routes.ts';
 import { writingRoutes } from './routes/writing.ts';
 
 const UID = /^\d{1,10}$/;
@@ -25,34 +25,55 @@ const TEXT_CHARACTERS_MAX = 8192;
 
 export interface UserRouteOptions extends RouteOptions, RequestHandlerOptions {}
 
+interface Route {
+  readonly method: string;
+  /** Relative to the user's endpoint. */
+  readonly path: string;
+  readonly handle: UserRoutes[string];
+}
+
 export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptions): void {
-  const routes = { ...infoRoutes(options), ...readingRoutes(options), ...writingRoutes(options) };
+  const routes = listRoutes({ ...infoRoutes(options), ...readingRoutes(options), ...writingRoutes(options) });
+  const routesByPath = Map.groupBy(routes, ({ path }) => path);
   const serve = createRequestHandler(options);
-  const paths = Map.groupBy(Object.entries(routes), ([route]) => route.slice(route.indexOf(' ') + 1));
-  for (const root of new Set(options.store.addresses.flatMap(rootAndPrefix))) {
-    for (const [path, pathRoutes] of paths) {
-      const url = `${root}/1.5/:uid${path}`;
-      for (const [route, handle] of pathRoutes) {
+  // A proxy may or may not strip the path of the node's URL, so each route exists both with and without that prefix.
+  const prefixes = new Set(options.store.addresses.flatMap(rootAndPrefix));
+  for (const prefix of prefixes) {
+    for (const [path, pathRoutes] of routesByPath) {
+      const url = `${prefix}/1.5/:uid${path}`;
+      for (const { method, handle } of pathRoutes) {
         app.route({
-          method: route.slice(0, route.indexOf(' ')),
+          method,
           url,
           // Authenticate before reading the body, so that a rejected request uses no memory.
           onRequest: (request) => authenticateUser(request, options),
-          // Not async, because Fastify would then wait for each response to be sent.
+          // `serve` returns nothing and sends the response when it is ready. An async handler would have to stay
+          // pending until then, because Fastify sends an empty response for a handler that resolves without one.
           handler: (request, reply) => serve(request, reply, handle),
           onSend: trackResponseBytes,
         });
       }
-      const unsupportedMethods = METHODS.filter(
-        (method) => !pathRoutes.some(([route]) => route.startsWith(`${method} `)),
-      );
-      const rejectMethod = async () => {
-        throw new StorageRefused('the path has no such method', { statusCode: 405 });
-      };
-      if (unsupportedMethods.length > 0)
-        app.route({ method: [...unsupportedMethods], url, onRequest: rejectMethod, handler: rejectMethod });
+      rejectOtherMethods(app, url, pathRoutes);
     }
   }
+}
+
+/** Splits the keys of a route table, such as `PUT /storage/:collection/:id`, into method and path. */
+function listRoutes(table: UserRoutes): Route[] {
+  return Object.entries(table).map(([key, handle]) => {
+    const [method = '', path = ''] = key.split(' ');
+    return { method, path, handle };
+  });
+}
+
+/** Responds with 405 to the methods for which `url` has no route. */
+function rejectOtherMethods(app: FastifyInstance, url: string, routes: readonly Route[]): void {
+  const otherMethods = METHODS.filter((method) => !routes.some((route) => route.method === method));
+  if (otherMethods.length === 0) return;
+  const rejectMethod = async () => {
+    throw new StorageRefused('the path has no such method', { statusCode: 405 });
+  };
+  app.route({ method: otherMethods, url, onRequest: rejectMethod, handler: rejectMethod });
 }
 
 async function authenticateUser(request: FastifyRequest, { authenticate }: UserRouteOptions): Promise<void> {
@@ -61,12 +82,13 @@ async function authenticateUser(request: FastifyRequest, { authenticate }: UserR
   if (CRASHING_CLIENT.test(request.headers['user-agent'] ?? '')) throw unavailable('the client would crash');
   const caller = await authenticate(request);
   if (caller.uid !== Number(uid)) throw new StorageRefused('the token is for another user', { statusCode: 401 });
+  // The request pipeline fills in `slot` and `onAbort` later.
   request.user = { uid: caller.uid, validAt: caller.validAt, owner: caller.owner, slot: undefined, onAbort: undefined };
 }
 
 /**
- * Counts a response toward the memory limits until the client has read it. Streams are skipped, because they account
- * for each chunk themselves.
+ * Counts a response toward the memory limits until the client has read it, or fails the request with 503 if the
+ * response does not fit. Streams are skipped, because they account for each chunk themselves.
  */
 function trackResponseBytes(
   { user }: FastifyRequest,
