@@ -26,9 +26,12 @@ export function writingRoutes({ store: { users }, report }: RouteOptions): UserR
   }
   return {
     *'PUT /storage/:collection/:id'(request, reply, user) {
-      const [target, id] = [targetOf(request, user), recordIdParam(request)];
+      const target = targetOf(request, user);
+      const id = recordIdParam(request);
+      // A single record is always parsed as JSON, so this call only rejects unsupported types.
       readContentType(request.headers['content-type'], { isList: false });
       const changes = [readOneRecord(consumeBodyText(request.body), { id, collection: target.collection })];
+      // `recordId` makes the conditional headers apply to this record instead of its collection.
       const upload = { changes, batch: undefined, isLast: true, recordId: id, check: preconditionOf(request) };
       const { modified } = yield* users.upload(target, upload);
       sendWriteResult(reply, modified, formatSyncTime(modified));
@@ -46,19 +49,23 @@ export function writingRoutes({ store: { users }, report }: RouteOptions): UserR
       const [firstFailure] = failed.values();
       if (firstFailure !== undefined)
         report({ request, statusCode: 200, reason: `${failed.size} records failed, the first with: ${firstFailure}` });
+      const isBatchOpen = batch !== undefined;
+      // `JSON.stringify` would drop the trailing zeros of the timestamp, so each field is serialized separately.
       const body = jsonObject([
-        batch === undefined ? ['modified', formatSyncTime(modified)] : ['batch', JSON.stringify(batch)],
+        isBatchOpen ? ['batch', JSON.stringify(batch)] : ['modified', formatSyncTime(modified)],
         ['success', JSON.stringify(accepted.map(({ id }) => id))],
         ['failed', jsonObject([...failed].map(([id, reason]) => [id, JSON.stringify(reason)]))],
       ]);
-      if (batch === undefined) sendWriteResult(reply, modified, body);
-      else sendJson(reply.code(202), modified, body);
+      if (isBatchOpen) sendJson(reply.code(202), modified, body);
+      else sendWriteResult(reply, modified, body);
     },
     *'DELETE /storage/:collection/:id'(request, reply, user) {
-      const [target, id] = [targetOf(request, user), recordIdParam(request)];
+      const target = targetOf(request, user);
+      const id = recordIdParam(request);
       const check = (modified: number) => {
         checkConditions(request, modified);
-        if (modified === 0) throw new NoSuchRecord();
+        const recordExists = modified !== 0;
+        if (!recordExists) throw new NoSuchRecord();
       };
       sendDeletionResult(reply, yield* users.delete(target, { ids: [id], recordId: id, check }));
     },
@@ -81,12 +88,20 @@ function sendDeletionResult(reply: FastifyReply, time: number): void {
   sendWriteResult(reply, time, jsonObject([['modified', formatSyncTime(time)]]));
 }
 
+/**
+ * Parses the query parameters of a batch upload:
+ * - Without `batch`, the records are written at once.
+ * - `batch=true` starts a batch, and `batch=<id>` adds to an open one.
+ * - `commit=true` also commits that batch. A batch that one request both starts and commits is an ordinary write.
+ */
 function parseBatchParams(query: URLSearchParams): Pick<Upload, 'batch' | 'isLast'> {
-  const [batch, commit] = [query.get('batch'), query.get('commit')];
+  const batch = query.get('batch');
+  const commit = query.get('commit');
   if (commit !== null && commit.toLowerCase() !== 'true') throw badRequest(`commit: got "${commit}", allowed: true`);
   if (batch === null && commit !== null) throw badRequest('commit: requires batch');
-  const isNew = batch === null || batch === '' || batch.toLowerCase() === 'true';
-  return { batch: isNew ? undefined : batch, isLast: batch === null || commit !== null };
+  if (batch === null) return { batch: undefined, isLast: true };
+  const startsBatch = batch === '' || batch.toLowerCase() === 'true';
+  return { batch: startsBatch ? undefined : batch, isLast: commit !== null };
 }
 
 function checkSizeHeaders({ headers }: FastifyRequest): void {
