@@ -229,7 +229,8 @@ test('finishes an interrupted commit, drops an open batch, and lets records expi
     const start = (id: string) => user(BOB)('POST', '/storage/forms?batch=true', { body: [{ id, payload: id }] });
     await put(user(BOB), 'forms/expired', { ttl: 1 });
     await start('open');
-    writer.commit({ uid: BOB, collection: 'forms' }, ((await start('committed')).json as { batch: string }).batch);
+    const committed = (await start('committed')).json as { batch: string };
+    writer.commitBatch({ uid: BOB, collection: 'forms' }, committed.batch);
   });
   await expect(run(box, target, crashAt('verify', 'uids'))).rejects.toThrow('crash');
   clock.ms += DAY_MS;

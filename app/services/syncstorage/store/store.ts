@@ -93,12 +93,12 @@ function createUserOperations(deps: Dependencies): UserOperations {
     // The flush of the user's last write may have failed, and administrative writes do not wait in the user's queue.
     while (!isFlushed(caller.uid)) yield flush(caller.uid);
     checkToken(caller, { owner: owners.claim(caller), revokedBefore: revoked.revokedBefore(caller.uid) });
-    yield* writer.finish(caller.uid);
+    yield* writer.applyCommittedBatch(caller.uid);
   }
   /** Completes a write. Applying a batch needs no flush, because it is repeated after a crash. */
   function* end(uid: number): Task {
     yield flush(uid);
-    yield* writer.finish(uid);
+    yield* writer.applyCommittedBatch(uid);
   }
   return {
     *collections(caller, knownModified) {
@@ -148,7 +148,7 @@ function createUserOperations(deps: Dependencies): UserOperations {
         yield* batches.add(batch, changes);
         yield;
       }
-      const modified = batch === undefined ? writer.write(target, changes) : writer.commit(target, batch);
+      const modified = batch === undefined ? writer.write(target, changes) : writer.commitBatch(target, batch);
       yield* end(target.uid);
       return { modified };
     },

@@ -58,10 +58,10 @@ export function withTimestampCache({ reader, writer }: Access): Access {
     },
     writer: {
       write: (target, changes) => noteWrite(target, writer.write(target, changes)),
-      commit: (target, batch) => noteWrite(target, writer.commit(target, batch)),
+      commitBatch: (target, batch) => noteWrite(target, writer.commitBatch(target, batch)),
       deleteRecords: (target, ids) => noteWrite(target, writer.deleteRecords(target, ids)),
       deleteCollections: (uid, collection) => forget(uid, writer.deleteCollections(uid, collection)),
-      finish: writer.finish,
+      applyCommittedBatch: writer.applyCommittedBatch,
     },
   };
 }

@@ -7,61 +7,71 @@ import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
 
 /**
- * Each write is committed on return, and returns its timestamp in hundredths of a second since the epoch. A write that is
- * too large for one short transaction is stored as a committed batch and applied later. Call `finish` to apply that
- * batch before accessing the user's records again.
+ * Each write runs in one SQL transaction, and returns its timestamp in hundredths of a second since the epoch.
+ *
+ * Committing a batch is a Sync operation, not a SQL `COMMIT`: it only sets the batch's state and timestamp, and leaves
+ * its records to be copied into the collection later. A write that is too large for one short transaction is stored as
+ * such a batch too. After a write, run `applyCommittedBatch` before accessing the user's records again.
  */
 export interface StorageWriter {
   /** Inserts or updates records. */
   write(target: UserCollection, changes: readonly RecordChange[]): number;
-  /** Commits an open batch. */
-  commit(target: UserCollection, batch: string): number;
+  /** Marks an open batch as committed. */
+  commitBatch(target: UserCollection, batch: string): number;
   /** Deletes records but keeps their collection. Unknown ids are ignored. */
   deleteRecords(target: UserCollection, ids: readonly string[]): number;
-  /** Deletes one or all of a user's collections. Does not require `finish` before or after. */
+  /** Deletes one or all of a user's collections. Does not require `applyCommittedBatch` before or after. */
   deleteCollections(uid: number, collection?: string): number;
-  /** Applies the user's committed batch, if there is one. */
-  finish(uid: number): Steps;
+  /** Copies the records of the user's committed batch, if there is one, into their collection. */
+  applyCommittedBatch(uid: number): Steps;
 }
 
 interface WriteTimes {
   /** The wall-clock time, from which expiry is computed. */
-  readonly clock: number;
-  /** The write's `modified` timestamp, which is later than all of the user's earlier writes. */
-  readonly time: number;
+  readonly wallClock: number;
+  /** The write's timestamp. It is the wall-clock time, unless that is no later than the user's previous write. */
+  readonly modified: number;
+}
+
+interface CollectionRow {
+  /** The `number` column, by which records refer to their collection. */
+  readonly id: number | bigint;
+  /** The size of all payloads in the collection. */
+  readonly bytes: number;
 }
 
 /** @param now hundredths of a second since the epoch */
 export function createStorageWriter(database: DatabaseSync, now: () => number): StorageWriter {
   // No statement uses RETURNING, for which SQLite creates a temporary table each time.
   const findUser = database.prepare('SELECT modified FROM users WHERE uid = ?');
-  const touchUser = database.prepare(
+  const upsertUser = database.prepare(
     'INSERT INTO users (uid, modified) VALUES (?1, ?2) ON CONFLICT (uid) DO UPDATE SET modified = ?2',
   );
-  // An upsert would also write the AUTOINCREMENT counter's page when it only updates.
+  // These are two statements instead of one upsert. An upsert would write the page of the AUTOINCREMENT counter every
+  // time, even though the collection nearly always exists.
   const insertCollection = database.prepare('INSERT INTO collections (uid, name, modified) VALUES (?, ?, ?)');
-  const touchCollection = database.prepare('UPDATE collections SET modified = ? WHERE number = ?');
-  const writeRecord = database.prepare(upsertSql('VALUES (?2, ?3, ?4, ?5, ?1 + ?6 * 100, ?7)'));
-  const storedBytes = database.prepare(
+  const updateCollection = database.prepare('UPDATE collections SET modified = ? WHERE number = ?');
+  const sumPayloadBytes = database.prepare(
     'SELECT total(octet_length(payload)) AS bytes FROM records WHERE collection = ? AND id IN (SELECT value FROM json_each(?))',
   );
   const markCommitted = database.prepare(
     "UPDATE batches SET state = 'committed', committedAt = ?, modified = ? WHERE id = ? AND state = 'open'",
   );
-  const findCollection = database.prepare('SELECT number, bytes FROM collections WHERE uid = ? AND name = ?');
-  const deleteRecord = database.prepare('DELETE FROM records WHERE collection = ? AND id = ?');
+  const findCollection = database.prepare('SELECT number AS id, bytes FROM collections WHERE uid = ? AND name = ?');
   const collectionFilter = 'uid = ?1 AND (?2 IS NULL OR name = ?2)';
   const markDeleted = database.prepare(
     `INSERT INTO deletedCollections (number, uid) SELECT number, uid FROM collections WHERE ${collectionFilter}`,
   );
   const deleteCollection = database.prepare(`DELETE FROM collections WHERE ${collectionFilter}`);
+  // Setting `startedAt` to 0 makes the batch count as expired, so the cleaner removes it.
   const discardCommitted = database.prepare(
     `UPDATE batches SET state = 'discarded', startedAt = 0
      WHERE uid = ?1 AND state = 'committed' AND (?2 IS NULL OR collection = ?2)`,
   );
+  const applyChange = prepareRecordChange(database);
   const batches = createBatches(database, now);
   const fillBatch = prepareBatchUpsert(database);
-  const applyStep = prepareCommitStep(database);
+  const applyNextBatchStep = prepareCommitStep(database);
   const committedUsers = database.prepare("SELECT uid FROM batches WHERE state = 'committed'");
   /**
    * Users who may have a committed batch that is not fully applied. The set saves a query for all other users. It is
@@ -70,67 +80,89 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
   const usersWithPendingCommit = new Set(committedUsers.all().map(({ uid }) => Number(uid)));
 
   const allocateTimestamp = (uid: number): WriteTimes => {
-    const clock = now();
-    const time = Math.max(clock, Number(findUser.get(uid)?.['modified'] ?? -1) + 1);
-    touchUser.run(uid, time);
-    return { clock, time };
+    const wallClock = now();
+    const previous = Number(findUser.get(uid)?.['modified'] ?? -1);
+    const modified = Math.max(wallClock, previous + 1);
+    upsertUser.run(uid, modified);
+    return { wallClock, modified };
   };
-  const touch = ({ uid, collection }: UserCollection, { time }: WriteTimes) => {
-    const found = findCollection.get(uid, collection) as
-      | { readonly number: number; readonly bytes: number }
-      | undefined;
-    if (found === undefined) return { number: insertCollection.run(uid, collection, time).lastInsertRowid, bytes: 0 };
-    touchCollection.run(time, found.number);
+  /** Sets the collection's timestamp, and creates the collection if it does not exist. */
+  const touchCollection = ({ uid, collection }: UserCollection, modified: number): CollectionRow => {
+    const found = findCollection.get(uid, collection) as CollectionRow | undefined;
+    if (found === undefined) return { id: insertCollection.run(uid, collection, modified).lastInsertRowid, bytes: 0 };
+    updateCollection.run(modified, found.id);
     return found;
   };
-  const commit = ({ uid }: UserCollection, batch: string, { clock, time }: WriteTimes) => {
+  const markBatchCommitted = (uid: number, batch: string, { wallClock, modified }: WriteTimes) => {
     usersWithPendingCommit.add(uid);
-    if (markCommitted.run(clock, time, batch).changes === 0) throw new Error('the batch expired before its commit');
+    const result = markCommitted.run(wallClock, modified, batch);
+    if (result.changes === 0) throw new Error('the batch expired before its commit');
   };
-  const write = (target: UserCollection, changes: readonly RecordChange[]) => {
+  /**
+   * Whether the changes overwrite or delete too many stored bytes for one short transaction. Even a small request can
+   * affect 100 stored records of 2.5 MiB each.
+   */
+  const needsSeveralSteps = (collection: CollectionRow, changes: readonly RecordChange[]) => {
+    // A single change cannot be split, and a small collection needs no query to rule it out.
+    if (changes.length <= 1 || collection.bytes <= STEP_BYTES) return false;
+    const ids = JSON.stringify(changes.map(({ id }) => id));
+    const affectedBytes = Number(sumPayloadBytes.get(collection.id, ids)?.['bytes']);
+    return affectedBytes > STEP_BYTES;
+  };
+  const writeChanges = (target: UserCollection, changes: readonly RecordChange[]) => {
     const times = allocateTimestamp(target.uid);
-    const { number, bytes } = touch(target, times);
-    const touchedBytes = () => Number(storedBytes.get(number, JSON.stringify(changes.map(({ id }) => id)))?.['bytes']);
-    // Even a small request can rewrite or delete 100 stored records of 2.5 MiB each. Convert such a write to a batch,
-    // which is applied in short steps.
-    if (changes.length > 1 && bytes > STEP_BYTES && touchedBytes() > STEP_BYTES) {
+    const collection = touchCollection(target, times.modified);
+    if (needsSeveralSteps(collection, changes)) {
       const batch = batches.start(target);
       fillBatch(batch, changes);
-      commit(target, batch, times);
-      return times.time;
+      markBatchCommitted(target.uid, batch, times);
+    } else {
+      for (const change of changes) applyChange(collection, change, times);
     }
-    for (const { id, payload = null, sortindex = null, ttl = null } of changes) {
-      if (ttl === DELETION_TTL) deleteRecord.run(number, id);
-      else writeRecord.run(times.clock, number, id, times.time, sortindex, ttl, payload);
-    }
-    return times.time;
+    return times.modified;
   };
 
   return {
-    write: (target, changes) => inTransaction(database, () => write(target, changes)),
-    commit: (target, batch) =>
+    write: (target, changes) => inTransaction(database, () => writeChanges(target, changes)),
+    commitBatch: (target, batch) =>
       inTransaction(database, () => {
         const times = allocateTimestamp(target.uid);
-        touch(target, times);
-        commit(target, batch, times);
-        return times.time;
+        touchCollection(target, times.modified);
+        markBatchCommitted(target.uid, batch, times);
+        return times.modified;
       }),
     deleteRecords: (target, ids) =>
       inTransaction(database, () => {
-        if (findCollection.get(target.uid, target.collection) === undefined) return allocateTimestamp(target.uid).time;
+        const collectionExists = findCollection.get(target.uid, target.collection) !== undefined;
+        if (!collectionExists) return allocateTimestamp(target.uid).modified;
+        // A deletion is expressed as a change with a sentinel ttl, so that it can be stored in a batch like any other.
         const deletions = ids.map((id) => ({ id, payload: undefined, sortindex: undefined, ttl: DELETION_TTL }));
-        return write(target, deletions);
+        return writeChanges(target, deletions);
       }),
     deleteCollections: (uid, collection = undefined) =>
       inTransaction(database, () => {
         for (const statement of [discardCommitted, markDeleted, deleteCollection])
           statement.run(uid, collection ?? null);
-        return allocateTimestamp(uid).time;
+        return allocateTimestamp(uid).modified;
       }),
-    *finish(uid) {
+    *applyCommittedBatch(uid) {
       if (!usersWithPendingCommit.has(uid)) return;
-      while (applyStep(uid)) yield;
+      // The call returns false once it finds nothing left to apply.
+      while (applyNextBatchStep(uid)) yield;
       usersWithPendingCommit.delete(uid);
     },
+  };
+}
+
+/** Returns a function that inserts, updates or deletes one record. Call it inside a transaction. */
+function prepareRecordChange(database: DatabaseSync) {
+  // The columns are collection, id, modified, sortindex, expires and payload. `expires` is the wall-clock time (?1)
+  // plus the ttl (?6), converted from seconds to hundredths.
+  const upsertRecord = database.prepare(upsertSql('VALUES (?2, ?3, ?4, ?5, ?1 + ?6 * 100, ?7)'));
+  const deleteRecord = database.prepare('DELETE FROM records WHERE collection = ? AND id = ?');
+  return (collection: CollectionRow, change: RecordChange, times: WriteTimes): void => {
+    const { id, payload = null, sortindex = null, ttl = null } = change;
+    if (ttl === DELETION_TTL) deleteRecord.run(collection.id, id);
+    else upsertRecord.run(times.wallClock, collection.id, id, times.modified, sortindex, ttl, payload);
   };
 }

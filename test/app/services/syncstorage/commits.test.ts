@@ -47,7 +47,7 @@ function openBatch(records: ReturnType<typeof changes>): string {
 describe.each([0, 1, 2])('a commit of 4,600 records that was interrupted after %d steps', (steps) => {
   beforeEach(() => {
     writer().write(TABS, changes(300, { payload: 'old' }));
-    writer().commit(TABS, openBatch(changes(4600, { payload: 'new' })));
+    writer().commitBatch(TABS, openBatch(changes(4600, { payload: 'new' })));
     const applyStep = prepareCommitStep(service.database);
     for (let step = 0; step < steps; step += 1) applyStep();
     expect(countOf("records WHERE payload = 'new'")).toBe(2000 * steps);
@@ -61,7 +61,7 @@ describe.each([0, 1, 2])('a commit of 4,600 records that was interrupted after %
   });
 
   test('is completed by the writer of the next process', () => {
-    Array.from(createStorageWriter(service.database, now).finish(7));
+    Array.from(createStorageWriter(service.database, now).applyCommittedBatch(7));
     expect([countOf("records WHERE payload = 'new'"), countOf('batches')]).toEqual([4600, 0]);
   });
 
@@ -89,7 +89,7 @@ describe.each([0, 1, 2])('a commit of 4,600 records that was interrupted after %
 
 test('a commit to a large collection takes shorter steps, in upload order', () => {
   writer().write(TABS, changes(30_000, {}));
-  writer().commit(TABS, openBatch(changes(600, { payload: 'new' })));
+  writer().commitBatch(TABS, openBatch(changes(600, { payload: 'new' })));
   prepareCommitStep(service.database)();
   const rows = service.database.prepare("SELECT id FROM records WHERE payload = 'new' ORDER BY rowid").all();
   expect(rows.map(({ id }) => id)).toEqual(changes(250, {}).map(({ id }) => id));
@@ -107,7 +107,7 @@ test('during a commit other users read and write, and the same user waits for al
 
 test('a record whose life a committed batch extends is not cleaned away before the batch is applied', async () => {
   writer().write(TABS, changes(1, { payload: 'kept', ttl: 1 }));
-  writer().commit(TABS, openBatch(changes(1, { ttl: 100 })));
+  writer().commitBatch(TABS, openBatch(changes(1, { ttl: 100 })));
   service.clock.ms += 2000;
   while (service.clean());
   expect((await ask('GET', '/storage/tabs/r0')).json).toEqual({ id: 'r0', modified: START / 1000, payload: 'kept' });
@@ -122,7 +122,7 @@ describe('a small request about large records', () => {
   ])('%s one per step', (_, write, untouched) => {
     writer().write(TABS, large);
     write();
-    expect(Array.from(writer().finish(7), () => countOf(untouched))).toEqual([2, 1, 0]);
+    expect(Array.from(writer().applyCommittedBatch(7), () => countOf(untouched))).toEqual([2, 1, 0]);
   });
 
   test('is complete when it is acknowledged', async () => {

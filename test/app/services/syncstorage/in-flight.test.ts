@@ -152,7 +152,7 @@ describe('on real connections', () => {
     service.database.exec(`INSERT INTO batchRecords (batch, id) VALUES ('b', 'a');
       INSERT INTO batches (id, uid, collection, startedAt, records, bytes) VALUES ('b', 7, 'tabs', 1, 1, 0);
       CREATE TRIGGER endless AFTER DELETE ON batchRecords BEGIN INSERT INTO batchRecords (batch, id) VALUES ('b', 'a'); END`);
-    service.writer.commit({ uid: 7, collection: 'tabs' }, 'b');
+    service.writer.commitBatch({ uid: 7, collection: 'tabs' }, 'b');
     const blocked = statusOf(7);
     const body = JSON.stringify({ payload: 'x'.repeat(2_600_000) });
     const upload = `${signed('PUT', 7, '/storage/tabs/large')}content-length: ${body.length}\r\n\r\n${body}`;
