@@ -37,17 +37,21 @@ export function withTimestampCache({ reader, writer }: Access): Access {
   };
   const collectionModified = ({ uid, collection }: UserCollection) =>
     timestampsOf(uid).collections.get(collection) ?? 0;
-  /** Records the time of a committed write. A write that throws has been rolled back, and changes nothing. */
-  const noteWrite = ({ uid, collection }: UserCollection, time: number) => {
+  /**
+   * Records the timestamp of a successful write, and returns it. A write that throws has been rolled back, so it leaves
+   * the cache as it is.
+   */
+  const noteWrite = ({ uid, collection }: UserCollection, modified: number) => {
     const cached = cache.get(uid);
-    if (cached?.collections.has(collection) !== true) return forget(uid, time);
-    cached.modified = time;
-    cached.collections.set(collection, time);
-    return time;
-  };
-  const forget = (uid: number, time: number) => {
-    cache.delete(uid);
-    return time;
+    if (cached?.collections.has(collection)) {
+      cached.modified = modified;
+      cached.collections.set(collection, modified);
+    } else {
+      // Adding a collection in place would break the order by name, and the size that the cache has recorded for the
+      // entry. The next read reloads the entry instead.
+      cache.delete(uid);
+    }
+    return modified;
   };
   return {
     reader: {
@@ -60,7 +64,11 @@ export function withTimestampCache({ reader, writer }: Access): Access {
       write: (target, changes) => noteWrite(target, writer.write(target, changes)),
       commitBatch: (target, batch) => noteWrite(target, writer.commitBatch(target, batch)),
       deleteRecords: (target, ids) => noteWrite(target, writer.deleteRecords(target, ids)),
-      deleteCollections: (uid, collection) => forget(uid, writer.deleteCollections(uid, collection)),
+      deleteCollections: (uid, collection) => {
+        const modified = writer.deleteCollections(uid, collection);
+        cache.delete(uid);
+        return modified;
+      },
       applyCommittedBatch: writer.applyCommittedBatch,
     },
   };
