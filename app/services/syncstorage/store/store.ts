@@ -1,7 +1,7 @@
 /**
- * The record store on SQLite. Operations are isolated because the only writer runs a user's tasks one at a time. A write
- * is acknowledged, and its user's next task starts, only after a successful flush. No client therefore sees data that a
- * host crash could undo.
+ * The record store on SQLite. Operations are isolated because no other process writes to the database, and this one
+ * runs each user's tasks one at a time. A write is acknowledged, and its user's next task starts, only after a
+ * successful flush. No client therefore sees data that a host crash could undo.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
@@ -15,7 +15,7 @@ import { createStorageHealth } from './health.ts';
 import { createOwners, type Owners } from './owners.ts';
 import { createStorageReader, type StorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
-import { journalStatementsInMemory, type Steps } from './steps.ts';
+import { journalStatementsInMemory } from './steps.ts';
 import { withTimestampCache } from './timestamp-cache.ts';
 import { createStorageWriter, type StorageWriter } from './writer.ts';
 
@@ -44,7 +44,7 @@ interface Dependencies {
   readonly quotaBytes: number | undefined;
 }
 
-/** Closing the store closes the database. */
+/** Closing the store closes the database. The store exposes its `writer` so that tests can set up data directly. */
 export function createSqliteStore(
   database: DatabaseSync,
   { address, quotaBytes, now, flushFile }: SqliteOptions,
@@ -75,7 +75,9 @@ export function createSqliteStore(
       clean: async () => cleaner.clean(),
       ping: async () => {
         uncachedReader.userModified(PROBE_UID);
-        if (health.check() || !isFlushed(PROBE_UID)) await flush(PROBE_UID);
+        // The check throws if the store is unhealthy.
+        const madeTestWrite = health.check();
+        if (madeTestWrite || !isFlushed(PROBE_UID)) await flush(PROBE_UID);
       },
       close,
     },
@@ -87,27 +89,38 @@ export function createSqliteStore(
 }
 
 function createUserOperations(deps: Dependencies): UserOperations {
-  const { reader, writer, batches, revoked, owners, flush, isFlushed } = deps;
-  /** Also finishes any batch commit that a crash or a full disk interrupted. */
-  function* begin(caller: Caller): Task {
+  const { reader, writer, batches, cleaner, revoked, owners, flush, isFlushed } = deps;
+  /**
+   * The first step of every operation. It checks that the caller may use the uid, and ensures that the user's earlier
+   * writes are durable and fully applied.
+   */
+  function* prepareAccess(caller: Caller): Task {
+    const { uid } = caller;
     // The flush of the user's last write may have failed, and administrative writes do not wait in the user's queue.
-    while (!isFlushed(caller.uid)) yield flush(caller.uid);
-    checkToken(caller, { owner: owners.claim(caller), revokedBefore: revoked.revokedBefore(caller.uid) });
-    yield* writer.applyCommittedBatch(caller.uid);
+    while (!isFlushed(uid)) yield flush(uid);
+    // If the uid has no owner yet, this stores the caller's account as its owner.
+    const owner = owners.claim(caller);
+    checkToken(caller, { owner, revokedBefore: revoked.revokedBefore(uid) });
+    // A crash or a full disk may have interrupted the user's last batch.
+    yield* writer.applyCommittedBatch(uid);
   }
-  /** Completes a write. Applying a batch needs no flush, because it is repeated after a crash. */
-  function* end(uid: number): Task {
+  /**
+   * Makes a write durable, and applies the batch that it committed, if any. Applying needs no second flush, because it
+   * is repeated after a crash.
+   */
+  function* flushAndApply(uid: number): Task {
     yield flush(uid);
     yield* writer.applyCommittedBatch(uid);
   }
   return {
     *collections(caller, knownModified) {
-      yield* begin(caller);
+      yield* prepareAccess(caller);
       const modified = reader.userModified(caller.uid);
-      return { modified, value: modified === knownModified ? [] : reader.collections(caller.uid) };
+      const isCallerUpToDate = modified === knownModified;
+      return { modified, value: isCallerUpToDate ? [] : reader.collections(caller.uid) };
     },
     *counts(caller, check) {
-      yield* begin(caller);
+      yield* prepareAccess(caller);
       const modified = reader.userModified(caller.uid);
       check(modified);
       const counts = new Map<string, number>();
@@ -118,16 +131,16 @@ function createUserOperations(deps: Dependencies): UserOperations {
       return { modified, value: counts };
     },
     *usage(caller) {
-      yield* begin(caller);
+      yield* prepareAccess(caller);
       const value = { collections: reader.usage(caller.uid), storedBytes: reader.storedBytes(caller.uid) };
       return { modified: reader.userModified(caller.uid), value };
     },
     *record(target, id) {
-      yield* begin(target);
+      yield* prepareAccess(target);
       return reader.record(target, id);
     },
     *page(target, selection, options, check) {
-      yield* begin(target);
+      yield* prepareAccess(target);
       const modified = reader.collectionModified(target);
       check?.(modified);
       // No record is newer than its collection.
@@ -135,8 +148,11 @@ function createUserOperations(deps: Dependencies): UserOperations {
       return reader.page(target, selection, options);
     },
     *upload(target, upload) {
-      yield* begin(target);
-      yield* admitUpload(deps, target, upload);
+      yield* prepareAccess(target);
+      const addedBytes = validateUpload(deps, target, upload);
+      // Deleting a collection frees quota at once, but its records stay on disk until they are cleaned up. To bound
+      // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads help too.
+      yield* cleaner.reclaim(target.uid, Math.max(addedBytes, 1));
       const { changes, batch, isLast } = upload;
       if (!isLast) {
         const id = batch ?? batches.start(target);
@@ -149,21 +165,19 @@ function createUserOperations(deps: Dependencies): UserOperations {
         yield;
       }
       const modified = batch === undefined ? writer.write(target, changes) : writer.commitBatch(target, batch);
-      yield* end(target.uid);
+      yield* flushAndApply(target.uid);
       return { modified };
     },
     *delete(target, { ids, recordId, check }) {
-      yield* begin(target);
+      yield* prepareAccess(target);
       const { uid, collection } = target;
-      check(
-        recordId === undefined ? reader.collectionModified(target) : (reader.record(target, recordId)?.modified ?? 0),
-      );
+      check(recordId === undefined ? reader.collectionModified(target) : recordModified(reader, target, recordId));
       const time = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
-      yield* end(uid);
+      yield* flushAndApply(uid);
       return time;
     },
     *deleteAll(caller, check) {
-      yield* begin(caller);
+      yield* prepareAccess(caller);
       check(reader.userModified(caller.uid));
       const time = writer.deleteCollections(caller.uid);
       yield flush(caller.uid);
@@ -172,29 +186,38 @@ function createUserOperations(deps: Dependencies): UserOperations {
   };
 }
 
-/** Checks an upload, and reclaims disk space for it. */
-function admitUpload(deps: Dependencies, target: Target, upload: Upload): Steps {
-  const { reader, batches, cleaner, revoked, quotaBytes } = deps;
+/** Returns the timestamp of a record, or 0 if it does not exist. */
+function recordModified(reader: StorageReader, target: Target, id: string): number {
+  return reader.record(target, id)?.modified ?? 0;
+}
+
+/**
+ * Checks an upload against revocations, its precondition, the limits and the quota.
+ * @returns the bytes that the upload adds on disk
+ * @throws StorageRefused
+ */
+function validateUpload(deps: Dependencies, target: Target, upload: Upload): number {
+  const { reader, batches, revoked, quotaBytes } = deps;
   const { uid } = target;
   const { changes, recordId } = upload;
   const modified = reader.collectionModified(target);
   const batch = upload.batch === undefined ? undefined : batches.sizeOf(upload.batch, target);
   const added = sizeOfChanges(changes);
   checkUpload(upload, {
+    // A uid is revoked when its account is deleted or its user gets a new uid. That stops uploads, but not reads.
     isUidRevoked: areUploadsRevoked(target, revoked.revokedAt(uid)),
-    lastModified: recordId === undefined ? modified : (reader.record(target, recordId)?.modified ?? 0),
+    lastModified: recordId === undefined ? modified : recordModified(reader, target, recordId),
     batch,
     added,
     isNewCollection: modified === 0,
     countCollections: () => reader.collections(uid).length,
     countBatches: () => batches.count(uid),
   });
-  const excessBytes = quotaBytes === undefined ? 0 : reader.storedBytes(uid) + bytesOnDisk(added) - quotaBytes;
+  const addedBytes = bytesOnDisk(added);
+  const excessBytes = quotaBytes === undefined ? 0 : reader.storedBytes(uid) + addedBytes - quotaBytes;
   if (excessBytes > 0) {
     const replacedBytes = reader.replacedBytes(target, changes, upload.batch);
     checkQuota(upload, { batch, added, excessBytes, replacedBytes });
   }
-  // Deleting a collection frees quota immediately, but its records stay on disk until they are cleaned up. To bound
-  // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads clean up too.
-  return cleaner.reclaim(uid, Math.max(bytesOnDisk(added), 1));
+  return addedBytes;
 }
