@@ -42,7 +42,7 @@ interface ServerOptions {
   readonly connectionsMax?: number;
   /** Bytes of request and response bodies in memory. @default 16 MiB */
   readonly bufferBytesMax?: number;
-  /** How long a shutdown waits for open connections to finish. */
+  /** How long a shutdown waits for clients to close their connections before it closes the server. */
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
 }
