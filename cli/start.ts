@@ -13,42 +13,69 @@ createRequire(import.meta.url)('./node-version.cjs');
 
 /** `EX_CONFIG`, which the box also uses for errors that a restart cannot fix. */
 const EXIT_CONFIG = 78;
+
+/** A setting of the box, which has one name on the command line and another in the environment. */
+interface Setting {
+  readonly option: string;
+  readonly variable: string;
+}
+
+const STORE: Setting = { option: 'store', variable: 'BOX_STORE' };
+const PRODUCTION: Setting = { option: 'production', variable: 'BOX_PRODUCTION' };
+const CASSANDRA_JARS: Setting = { option: 'cassandra-jars', variable: 'BOX_CASSANDRA_JARS' };
+const MYSQL_FILE: Setting = { option: 'mysql', variable: 'BOX_MYSQL_FILE' };
+const MYSQLD: Setting = { option: 'mysqld', variable: 'BOX_MYSQLD' };
+
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const args = process.argv.slice(2);
-const database = await provideDatabase();
-const { buildForStart } = await import('./release/start-release.ts');
+// The box reads the settings above from its arguments if it has any, and otherwise from the environment. This launcher
+// must read and add settings in the same place.
+const usesEnvironment = args.length === 0;
+
+const databaseServer = await locateDatabaseServer();
+// Static imports would be loaded before the version check.
+const { buildForStart, NoWritableFolder } = await import('./release/start-release.ts');
 const { launchBox } = await import('../app/box/launch.ts');
 const { folder, cache } = buildOrExit();
-if (database !== undefined && args.length > 0) args.push(database.option, database.path);
-launchBox(folder, args, {
-  ...(database !== undefined && args.length === 0 ? { [database.variable]: database.path } : {}),
-  // All processes share one compile cache, which speeds up later starts.
-  NODE_COMPILE_CACHE: join(cache, 'node'),
-});
 
-/** Finds or downloads a local database server that is requested without its path. The box validates all other options. */
-async function provideDatabase(): Promise<Record<'option' | 'variable' | 'path', string> | undefined> {
+// All processes share one compile cache, which speeds up later starts.
+const variables: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(cache, 'node') };
+if (databaseServer !== undefined) {
+  const { setting, path } = databaseServer;
+  if (usesEnvironment) variables[setting.variable] = path;
+  else args.push(`--${setting.option}`, path);
+}
+launchBox(folder, args, variables);
+
+/**
+ * Finds or downloads Cassandra or MySQL, if the user asked for a local server and did not say where its program is.
+ * @returns the program's path and the setting that passes it to the box, or undefined if the box needs no path
+ */
+async function locateDatabaseServer(): Promise<{ setting: Setting; path: string } | undefined> {
+  // Parse leniently, because the box validates the options. An option that is not declared here is `true` if present.
   const { values } = parseArgs({
     args,
     strict: false,
     options: { store: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
   });
-  const given = (option: string, variable: string) => (args.length === 0 ? process.env[variable] : values[option]);
-  const store = values.help === true ? undefined : given('store', 'BOX_STORE');
-  if (store === 'cassandra' && !given('cassandra-jars', 'BOX_CASSANDRA_JARS'))
-    return { option: '--cassandra-jars', variable: 'BOX_CASSANDRA_JARS', path: await fetchJars() };
-  const isProduction = String(given('production', 'BOX_PRODUCTION')) === 'true';
-  if (store !== 'mysql' || isProduction || given('mysql', 'BOX_MYSQL_FILE') || given('mysqld', 'BOX_MYSQLD'))
-    return undefined;
+  if (values.help === true) return undefined;
+  const read = ({ option, variable }: Setting) => (usesEnvironment ? process.env[variable] : values[option]);
+  const store = read(STORE);
+  if (store === 'cassandra' && !read(CASSANDRA_JARS)) return { setting: CASSANDRA_JARS, path: await fetchJars() };
+
+  // The option is a boolean, and the variable is a string.
+  const isProduction = String(read(PRODUCTION)) === 'true';
+  const usesLocalMysql = store === 'mysql' && !isProduction && !read(MYSQL_FILE);
+  if (!usesLocalMysql || read(MYSQLD)) return undefined;
   const { findMysqld } = await import('./mysql/mysqld.ts');
-  return { option: '--mysqld', variable: 'BOX_MYSQLD', path: await findMysqld({ root }).catch(exitWithError) };
+  return { setting: MYSQLD, path: await findMysqld({ root }).catch(exitWithError) };
 }
 
 function buildOrExit(): ReturnType<typeof buildForStart> {
   try {
     return buildForStart(root);
   } catch (error) {
-    if (!(error instanceof Error) || error.name !== 'NoWritableFolder') throw error;
+    if (!(error instanceof NoWritableFolder)) throw error;
     process.stderr.write(`${error.message}\n`);
     process.exit(EXIT_CONFIG);
   }

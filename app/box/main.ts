@@ -1,8 +1,9 @@
-/** Entry point of the box (the single-host deployment). */
+/** Entry point of the box (the single-host deployment). A release contains it as `box.js`. */
 
 import { runBox } from './box.ts';
 
-// The launcher may pass its start time and command name. The defaults apply when the box is run directly.
+// These two variables are not settings, so they are removed before the box validates its BOX_* variables. `launchBox`
+// sets the start time. BOX_STARTED_BY is the command that the user typed, and only `picl-idp start` sets it.
 const { BOX_STARTED_AT = String(Date.now()), BOX_STARTED_BY = 'npm start --', ...environment } = process.env;
 
 await runBox({

@@ -1,6 +1,6 @@
 /**
  * Builds the release for `npm start`. The checkout may be read-only, so the build tries the checkout, the user's cache
- * directory and the temporary directory, in that order.
+ * directory and the temporary directory, in that order. A package installed in node_modules has no checkout to try.
  */
 
 import { lstatSync, mkdirSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { ownerOfFolder } from '../../app/platform/file-owner.ts';
 import { cacheFolder, isInstalled, releasesFolder, userCacheFolder } from '../project/user-folders.ts';
 import { buildRelease } from './build.ts';
 
-class NoWritableFolder extends Error {
+export class NoWritableFolder extends Error {
   override readonly name = 'NoWritableFolder';
 }
 
@@ -28,11 +28,11 @@ export function buildForStart(root: string): StartRelease {
     folder: buildRelease({ root, releases }).folder,
     cache,
   });
-  // Do not build in another user's checkout under sudo, because root-owned files would make that user's next build
-  // fail.
-  const usesCheckout = !isInstalled(root) && ownerOfFolder(root) === undefined;
+  // Under sudo, root-owned files in another user's checkout would make that user's next build fail.
+  const canBuildInCheckout = !isInstalled(root) && !isRootInAnotherUsersFolder(root);
+  const buildInCheckout = () => buildIn(cacheFolder(root), releasesFolder(root));
   const attempts = [
-    ...(usesCheckout ? [() => buildIn(cacheFolder(root), releasesFolder(root))] : []),
+    ...(canBuildInCheckout ? [buildInCheckout] : []),
     () => buildIn(join(userCacheFolder(), 'picl-idp')),
     // A system user or a container may have no home folder.
     () => buildIn(ensurePrivateFolder(join(tmpdir(), `picl-idp-${process.geteuid?.()}`))),
@@ -49,6 +49,10 @@ export function buildForStart(root: string): StartRelease {
   }
   const lines = reasons.map((reason) => `\n  ${reason}`).join('');
   throw new NoWritableFolder(`the release cannot be built; set XDG_CACHE_HOME to a writable folder. Tried:${lines}`);
+}
+
+function isRootInAnotherUsersFolder(folder: string): boolean {
+  return ownerOfFolder(folder) !== undefined;
 }
 
 /**
