@@ -190,7 +190,7 @@ function requestedPorts(
   storageHistory: StorageHistory,
 ): Record<keyof Ports, RequestedPort | undefined> {
   const { BOX_PORT, BOX_MAIL_PORT, BOX_TOKEN_PORT } = config;
-  const cassandraPorts = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
+  const cassandraPorts = { cassandraCql: 0, cassandraInternode: 0, cassandraManagement: 0, cassandraJmx: 0 };
   // Prefer the same token server port on every start, because browsers remember the URL.
   const nextPort = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
   // In production with BOX_URL, the token server's port is fixed, because the reverse proxy's configuration contains
@@ -244,7 +244,7 @@ async function startAll(context: StartContext): Promise<Started> {
   if (mysql !== undefined) children.push(mysql.child);
   if (config.BOX_ACCOUNTS !== undefined) await openAccessFiles(config.BOX_DATA_FOLDER, signUpPolicyOf(config));
   const highestUid = readHighestUid(data.recordsFile);
-  const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, highestUid });
+  const plan = planBox(config, { ports, data, release, cassandra, mysql, certificate, highestUid });
   await migrateToCurrentUrl({ data, plan, log: output.log });
   await writeLocalStorage(config.BOX_DATA_FOLDER, plan.localStorage);
   const checkHealth = createBoxChecker(plan, context);
@@ -288,14 +288,14 @@ async function bringUpCassandra(
   { children, shutdown }: { children: Stoppable[]; shutdown: Shutdown },
 ): Promise<CassandraConnection> {
   const fail = (fields: LogFields) => {
-    log.fatal({ ...fields, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');
+    log.fatal({ ...fields, logFolder: join(data.cassandraFolder, 'log') }, 'failed to start Cassandra');
     void shutdown.exit(toStartFailure(fields.err)?.exitCode ?? EXIT_FAILURE);
   };
   try {
     // Imported lazily, because most boxes use SQLite.
     const { startBoxCassandra } = await import('./cassandra/cluster.ts');
     const cassandra = await startBoxCassandra({
-      folder: data.ringFolder,
+      folder: data.cassandraFolder,
       secretsFolder: data.secretsFolder,
       jarsFolder: config.BOX_CASSANDRA_JARS ?? '',
       ports,

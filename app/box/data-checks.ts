@@ -53,15 +53,16 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   // The checks that need a connection are in mysql/start.ts.
   if (store === 'mysql') return [];
   const notice = readClosedNotice(sqliteFile);
-  if (notice !== undefined && (store === 'sqlite' || !existsSync(data.ringFolder))) throw new DataFolderInvalid(notice);
+  if (notice !== undefined && (store === 'sqlite' || !existsSync(data.cassandraFolder)))
+    throw new DataFolderInvalid(notice);
   if (existsSync(mysqlStoreFile(data)))
     throw new DataFolderInvalid(
       `${mysqlStoreFile(data)} shows that this folder's accounts are in MySQL: start with --mysql FILE or --store mysql, or move them with \`picl-idp store move\``,
     );
   if (store === 'cassandra') return checkCassandra(data, keyring);
   if (hasContent(sqliteFile)) return checkKeyring(data, keyring);
-  if (existsSync(data.ringFolder))
-    return [`${sqliteFile} is new: the accounts in ${data.ringFolder} are only used with the store cassandra`];
+  if (existsSync(data.cassandraFolder))
+    return [`${sqliteFile} is new: the accounts in ${data.cassandraFolder} are only used with the store cassandra`];
   // These files are written only after the accounts database exists, so they show that the database was lost.
   const evidence = [`${sqliteFile}-wal`, data.operatorsFile].find(hasContent);
   if (evidence === undefined && !hasRows(recordsFile, 'users')) return [];
@@ -75,7 +76,7 @@ export async function checkSchemas(
   data: DataFolder,
   { store, needsRecords }: Omit<CheckOptions, 'keyring'>,
 ): Promise<void> {
-  const { sqliteFile, recordsFile, operatorsFile, ringFolder } = data;
+  const { sqliteFile, recordsFile, operatorsFile, cassandraFolder } = data;
   // A database without tables is normal only after an interrupted first start.
   const assertHasTables = (file: string) => assertNoGaps(file, query(file, () => [], 'users') ?? ['all tables']);
   if (needsRecords && hasContent(recordsFile)) {
@@ -84,7 +85,7 @@ export async function checkSchemas(
   }
   if (store !== 'sqlite' || !hasContent(sqliteFile)) return;
   assertNoGaps(sqliteFile, await accountsGaps(sqliteFile));
-  if (!existsSync(ringFolder) && (hasContent(operatorsFile) || hasRows(recordsFile, 'users')))
+  if (!existsSync(cassandraFolder) && (hasContent(operatorsFile) || hasRows(recordsFile, 'users')))
     assertHasTables(sqliteFile);
 }
 
@@ -95,17 +96,17 @@ export function hasSyncData({ recordsFile }: DataFolder): boolean {
 
 /** Returns a path which shows that the folder has had an accounts database of any kind. */
 export function evidenceOfUse(data: DataFolder): string | undefined {
-  const { sqliteFile, ringFolder, operatorsFile, recordsFile } = data;
-  const evidence = [mysqlStoreFile(data), sqliteFile, join(ringFolder, 'data'), operatorsFile].find(hasContent);
+  const { sqliteFile, cassandraFolder, operatorsFile, recordsFile } = data;
+  const evidence = [mysqlStoreFile(data), sqliteFile, join(cassandraFolder, 'data'), operatorsFile].find(hasContent);
   return evidence ?? (hasRows(recordsFile, 'users') ? recordsFile : undefined);
 }
 
 /** Reads what the folder's own databases hold. Cassandra's data cannot be read before it runs, so it counts as used. */
 export function readFolderContents(data: DataFolder): FolderContents {
-  const { sqliteFile, recordsFile, ringFolder } = data;
+  const { sqliteFile, recordsFile, cassandraFolder } = data;
   if (evidenceOfUse(data) === undefined) return 'new';
   const hasUsers = ['accounts', 'users'].some((table) => hasRows(sqliteFile, table)) || hasRows(recordsFile, 'users');
-  return hasUsers || existsSync(ringFolder) ? 'used' : 'empty';
+  return hasUsers || existsSync(cassandraFolder) ? 'used' : 'empty';
 }
 
 function mysqlStoreFile({ sqliteFile }: DataFolder): string {
@@ -174,27 +175,27 @@ export function undecryptableWarnings(
  * an encrypted canary value stored next to the data.
  */
 async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promise<readonly string[]> {
-  const { ringFolder, secrets, sqliteFile } = data;
-  const canaryFile = join(ringFolder, 'keyring-check');
+  const { cassandraFolder, secrets, sqliteFile } = data;
+  const canaryFile = join(cassandraFolder, 'keyring-check');
   if (existsSync(canaryFile)) {
     const canary = await readFile(canaryFile, 'utf8');
-    if (!opensCanary(canary, keyring)) throw wrongKeyringError(secrets.sealingKeyring, ringFolder);
+    if (!opensCanary(canary, keyring)) throw wrongKeyringError(secrets.sealingKeyring, cassandraFolder);
   }
-  if (existsSync(join(ringFolder, 'data'))) return checkCassandraSecrets(data);
+  if (existsSync(join(cassandraFolder, 'data'))) return checkCassandraSecrets(data);
   if (existsSync(canaryFile) || (existsSync(data.operatorsFile) && !hasContent(sqliteFile)))
     throw new DataFolderInvalid(
-      `${join(ringFolder, 'data')} is missing, but this folder has been in use. Copy it back, or start with an empty data folder`,
+      `${join(cassandraFolder, 'data')} is missing, but this folder has been in use. Copy it back, or start with an empty data folder`,
     );
   return hasContent(sqliteFile) ? [`the accounts in ${sqliteFile} are not used with the store cassandra`] : [];
 }
 
-function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): readonly string[] {
+function checkCassandraSecrets({ cassandraFolder, secretsFolder }: DataFolder): readonly string[] {
   const missing = ['authority-clients', ...CASSANDRA_ROLES.map((role) => `role-${role}`)]
     .map((name) => join(secretsFolder, `ring-${name}.json`))
     .filter((path) => !existsSync(path));
   if (missing.length > 0)
     throw new DataFolderInvalid(
-      `${missing.join(', ')}: missing, but needed to log in to Cassandra in ${ringFolder}. Copy the files back, or start with an empty data folder`,
+      `${missing.join(', ')}: missing, but needed to log in to Cassandra in ${cassandraFolder}. Copy the files back, or start with an empty data folder`,
     );
   const nodesCa = join(secretsFolder, 'ring-authority-nodes.json');
   return existsSync(nodesCa) ? [] : [`${nodesCa} was missing, and a new one is created`];
@@ -203,8 +204,8 @@ function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): reado
 /**
  * Writes the canary value that identifies the keyring of the accounts in Cassandra. Call this once Cassandra is ready.
  */
-export async function writeKeyringCanary({ ringFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
-  await writeSecretFile(join(ringFolder, 'keyring-check'), createCanary(keyring), { replace: true });
+export async function writeKeyringCanary({ cassandraFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
+  await writeSecretFile(join(cassandraFolder, 'keyring-check'), createCanary(keyring), { replace: true });
 }
 
 export function createCanary(keyring: SealingKeyring): string {

@@ -28,7 +28,7 @@ export interface DataFolder {
   /** The file from which operator commands learn how to connect to the box. */
   readonly operatorsFile: string;
   /** The folder of the local Cassandra node. Unused with SQLite. */
-  readonly ringFolder: string;
+  readonly cassandraFolder: string;
   readonly secrets: SecretReferences;
   /** Releases the lock on the folder. */
   release(): void;
@@ -72,7 +72,7 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
       recordsFile: join(folder, 'records.sqlite'),
       secretsFolder,
       operatorsFile: join(folder, OPERATORS_FILE),
-      ringFolder: join(folder, 'ring'),
+      cassandraFolder: join(folder, 'ring'),
       secrets,
       notices,
       release,

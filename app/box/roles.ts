@@ -90,7 +90,7 @@ interface PlanOptions {
   /** The directory of the running release. */
   readonly release: string;
   /** Cassandra connection settings, or undefined with another store. */
-  readonly ring: CassandraConnection | undefined;
+  readonly cassandra: CassandraConnection | undefined;
   readonly mysql?: MysqlAccess | undefined;
   /** The HTTPS certificate, or undefined for plain HTTP. */
   readonly certificate?: BoxCertificate | undefined;
@@ -100,7 +100,7 @@ interface PlanOptions {
 
 export function planBox(
   config: BoxConfig,
-  { ports, data, release, ring, mysql, certificate, highestUid = 0 }: PlanOptions,
+  { ports, data, release, cassandra, mysql, certificate, highestUid = 0 }: PlanOptions,
 ): BoxPlan {
   const scheme = certificate === undefined ? 'http' : 'https';
   const listenHost = listenHostOf(config);
@@ -133,7 +133,7 @@ export function planBox(
   const hasStorage = ports.syncstorage !== 0 && node !== undefined;
   const storage = hasStorage ? { node, url: localUrl('syncstorage', ports.syncstorage) } : undefined;
   const webheadUrl = localUrl('webhead', ports.webhead) + pathPrefixOf(publicUrl);
-  const context = { config, ports, data, publicUrl, webheadUrl, storage, ring, mysql, certificate, highestUid };
+  const context = { config, ports, data, publicUrl, webheadUrl, storage, cassandra, mysql, certificate, highestUid };
   const tokensUrl = tokenUrl && `${tokenUrl}/1.0/sync/1.5`;
   const { BOX_ACCOUNTS: accounts } = config;
   const externalAccounts = accounts === undefined || tokensUrl === undefined ? undefined : { accounts, tokensUrl };
@@ -175,7 +175,7 @@ interface RoleContext {
   readonly webheadUrl: string;
   /** The built-in storage service, or undefined if it is disabled. */
   readonly storage: BuiltInStorage | undefined;
-  readonly ring: CassandraConnection | undefined;
+  readonly cassandra: CassandraConnection | undefined;
   readonly mysql: MysqlAccess | undefined;
   readonly certificate: BoxCertificate | undefined;
   readonly highestUid: number;
@@ -208,7 +208,7 @@ function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
 }
 
 function dbwriterSettings(context: RoleContext) {
-  const { config, ports, data, publicUrl, storage, ring, mysql, certificate, highestUid } = context;
+  const { config, ports, data, publicUrl, storage, cassandra, mysql, certificate, highestUid } = context;
   const storageUrl = storage?.url ?? (config.BOX_MANAGED_STORAGE === true ? config.BOX_STORAGE_NODE : undefined);
   return {
     DBWRITER_PORT: ports.dbwriter,
@@ -216,7 +216,7 @@ function dbwriterSettings(context: RoleContext) {
     DBWRITER_REGION: 'local',
     ...storeSettings('DBWRITER', context),
     // The box migrates a Cassandra or MySQL schema itself, before the services start.
-    DBWRITER_MIGRATE_AT_START: ring === undefined && mysql === undefined,
+    DBWRITER_MIGRATE_AT_START: cassandra === undefined && mysql === undefined,
     DBWRITER_PUBLIC_URL: publicUrl,
     ...optional('DBWRITER_EXTERNAL_ACCOUNTS_URL', config.BOX_ACCOUNTS && accountsServiceOf(config.BOX_ACCOUNTS).apiUrl),
     DBWRITER_SEALING_KEYRING_SECRET: data.secrets.sealingKeyring,
@@ -251,7 +251,7 @@ function dbwriterSettings(context: RoleContext) {
 
 function storeSettings(
   role: 'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER',
-  { data, ring, mysql }: RoleContext,
+  { data, cassandra, mysql }: RoleContext,
   processes = 1,
 ): Readonly<Record<string, string | number>> {
   if (mysql !== undefined)
@@ -264,20 +264,20 @@ function storeSettings(
         Math.floor(MYSQL_WEBHEAD_CONNECTIONS / processes) || 1,
       ),
     };
-  if (ring === undefined) return { [`${role}_STORE`]: 'sqlite', [`${role}_SQLITE_FILE`]: data.sqliteFile };
+  if (cassandra === undefined) return { [`${role}_STORE`]: 'sqlite', [`${role}_SQLITE_FILE`]: data.sqliteFile };
   return {
     [`${role}_STORE`]: 'cassandra',
-    [`${role}_CASSANDRA_CONTACT_POINTS`]: ring.contactPoints,
-    [`${role}_CASSANDRA_PORT`]: ring.port,
-    [`${role}_CASSANDRA_DATA_CENTRE`]: ring.dataCentre,
-    [`${role}_CASSANDRA_ROLE_SECRET`]: ring.roleSecrets[role],
+    [`${role}_CASSANDRA_CONTACT_POINTS`]: cassandra.contactPoints,
+    [`${role}_CASSANDRA_PORT`]: cassandra.port,
+    [`${role}_CASSANDRA_DATA_CENTRE`]: cassandra.dataCentre,
+    [`${role}_CASSANDRA_ROLE_SECRET`]: cassandra.roleSecrets[role],
     // Raise this per-IP limit, because all local clients share one IP address.
     [`${role}_CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX`]: 10_000,
   };
 }
 
-function callTimeoutMs({ ring, mysql }: RoleContext): number {
-  if (ring !== undefined) return CASSANDRA_CALL_TIMEOUT_MS;
+function callTimeoutMs({ cassandra, mysql }: RoleContext): number {
+  if (cassandra !== undefined) return CASSANDRA_CALL_TIMEOUT_MS;
   return mysql === undefined ? CALL_TIMEOUT_MS : MYSQL_CALL_TIMEOUT_MS;
 }
 

@@ -76,7 +76,7 @@ async function openLocalMysql(data: DataFolder, options: OpenOptions): Promise<O
 }
 
 async function openBoxCassandra(data: DataFolder, options: OpenOptions): Promise<MovableStore> {
-  const { ringFolder: folder, secretsFolder } = data;
+  const { cassandraFolder: folder, secretsFolder } = data;
   const { fetchCassandra, missingForCassandra } = await import('../cassandra/jars.ts');
   const { startBoxCassandra } = await import('../../app/box/cassandra/cluster.ts');
   const { openCassandraSecrets } = await import('../../app/box/cassandra/secrets.ts');
@@ -88,7 +88,7 @@ async function openBoxCassandra(data: DataFolder, options: OpenOptions): Promise
     secretsFolder,
     log: errorLog(options),
     jarsFolder: await fetchCassandra({ root: PROJECT_ROOT }),
-    ports: await findPorts({ ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 }),
+    ports: await findPorts({ cassandraCql: 0, cassandraInternode: 0, cassandraManagement: 0, cassandraJmx: 0 }),
     output: (stream) => stream.resume(),
     // `bringUp` cannot be canceled, and would wait for many minutes.
     onFatalExit: () => {

@@ -39,7 +39,7 @@ export async function currentRoles({ ports, publicPorts, dataFolder, program }: 
   const data = await openDataFolder(dataFolder);
   await ensureStorageNodeSecret(data, resolveStorageNode(config, ports.syncstorage));
   data.release();
-  return planBox(config, { ports, data, release: program, ring: undefined }).roles;
+  return planBox(config, { ports, data, release: program, cassandra: undefined }).roles;
 }
 
 /** Loads a release's recorded roles and fills in their placeholders. */

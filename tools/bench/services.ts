@@ -82,7 +82,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     options.checkout === undefined
       ? buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder
       : buildCheckout(options.checkout);
-  const plan = planBox(config, { ports, data: dataFolder, release, ring, mysql: options.mysql });
+  const plan = planBox(config, { ports, data: dataFolder, release, cassandra: ring, mysql: options.mysql });
   // The services' temporary files are deleted with the benchmark's directory.
   const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE };
   const started = plan.roles

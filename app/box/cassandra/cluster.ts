@@ -38,12 +38,11 @@ export interface CassandraConnection {
   readonly roleSecrets: Readonly<Record<'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER', string>>;
 }
 
-/** Cassandra's ports, in this order: CQL clients, internode traffic, the management API and JMX. */
 export interface BoxCassandraPorts {
-  readonly ringClients: number;
-  readonly ringNodes: number;
-  readonly ringManagement: number;
-  readonly ringJmx: number;
+  readonly cassandraCql: number;
+  readonly cassandraInternode: number;
+  readonly cassandraManagement: number;
+  readonly cassandraJmx: number;
 }
 
 interface BoxCassandra {
@@ -103,7 +102,7 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
   return {
     connection: {
       contactPoints: ADDRESS,
-      port: ports.ringClients,
+      port: ports.cassandraCql,
       dataCentre: REGION,
       roleSecrets: {
         DBWRITER: secrets.roles.dbwriter.reference,
@@ -139,10 +138,10 @@ function describeNode({ folder, jarsFolder, ports }: StartCassandraOptions): Cas
     libraryFolder: jarsFolder,
     logFolder: join(folder, 'log'),
     ports: {
-      cql: ports.ringClients,
-      storage: ports.ringNodes,
-      management: ports.ringManagement,
-      jmx: ports.ringJmx,
+      cql: ports.cassandraCql,
+      storage: ports.cassandraInternode,
+      management: ports.cassandraManagement,
+      jmx: ports.cassandraJmx,
     },
     managementAddress: ADDRESS,
     tokens: { given: ['0'] },
@@ -159,7 +158,7 @@ interface BringUpOptions {
 }
 
 async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: BringUpOptions): Promise<void> {
-  const node = { name: NODE_NAME, url: managementUrl(ports.ringManagement) };
+  const node = { name: NODE_NAME, url: managementUrl(ports.cassandraManagement) };
   // Adapts the local node to the interface through which `initializeCluster` manages hosts. Most of its operations
   // do not apply to a box.
   const hosts: ClusterHosts = {
@@ -188,10 +187,10 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     name: 'box',
     dataCentres: [{ name: REGION, holds: 'everything', replicationFactor: 1 }],
     nodes: [
-      { name: NODE_NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.ringClients, seed: true },
+      { name: NODE_NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.cassandraCql, seed: true },
     ],
   };
-  const contact = { host: ADDRESS, port: ports.ringClients, certificateName: undefined };
+  const contact = { host: ADDRESS, port: ports.cassandraCql, certificateName: undefined };
   try {
     await initializeCluster({
       plan,

@@ -81,7 +81,7 @@ export async function openStoreByName(name: StoreName, options: OpenOptions): Pr
   }
   if (kind === 'box' && data !== undefined) {
     const paths = { sqlite: data.sqliteFile, mysql: join(dirname(data.sqliteFile), 'mysql/data') };
-    const path = paths[argument as keyof typeof paths] ?? data.ringFolder;
+    const path = paths[argument as keyof typeof paths] ?? data.cassandraFolder;
     if (mustExist && !existsSync(path))
       throw new Error(`${path} does not exist, so the box has no such store. For a MySQL server, use mysql:FILE`);
     if (argument === 'sqlite') return openSqliteStore(path, cleanup);

@@ -32,7 +32,7 @@ const PLAN_OPTIONS = {
     recordsFile: '/d/records.sqlite',
     secretsFolder: '/d/secrets',
     operatorsFile: '/d/operators.json',
-    ringFolder: '/d/ring',
+    cassandraFolder: '/d/ring',
     secrets: {
       webheadToDbwriter: 'file:/d/1',
       webheadToKeysigner: 'file:/d/2',
@@ -58,8 +58,8 @@ const CASSANDRA = {
 /** Plans a box and parses each role's settings with that role's own schema. */
 function rolesOf(parameters: readonly string[]) {
   const config = loadBoxConfig({ parameters, environment: {} });
-  const ring = config.BOX_STORE === 'cassandra' ? CASSANDRA : undefined;
-  const { roles } = planBox(config, { ...PLAN_OPTIONS, ring });
+  const cassandra = config.BOX_STORE === 'cassandra' ? CASSANDRA : undefined;
+  const { roles } = planBox(config, { ...PLAN_OPTIONS, cassandra });
   const settingsOf = (role: string) => roles.find(({ name }) => name === role)?.settings ?? {};
   const has = (role: string) => roles.some(({ name }) => name === role);
   return {
@@ -162,7 +162,8 @@ test('defaults to SQLite, and gives each role separate credentials with Cassandr
 test('--https enables TLS only on the webhead and token server', () => {
   const config = loadBoxConfig({ parameters: ['--https'], environment: {} });
   const certificate = { authorityFile: '/d/a.pem', certificateFile: '/d/c.pem', keyFile: '/d/k.pem' };
-  const { publicUrl, mailUrl, tokensUrl, roles } = planBox(config, { ...PLAN_OPTIONS, ring: undefined, certificate });
+  const plan = planBox(config, { ...PLAN_OPTIONS, cassandra: undefined, certificate });
+  const { publicUrl, mailUrl, tokensUrl, roles } = plan;
   expect([publicUrl, mailUrl, tokensUrl]).toEqual([
     'https://127.0.0.1:1',
     'http://127.0.0.1:2',
@@ -210,7 +211,7 @@ test.each([
   ['localhost', 'http://localhost:1'],
 ])('a box that listens on %s advertises %s', (host, url) => {
   const config = loadBoxConfig({ parameters: ['--listen', host], environment: {} });
-  const plan = planBox(config, { ...PLAN_OPTIONS, ring: undefined });
+  const plan = planBox(config, { ...PLAN_OPTIONS, cassandra: undefined });
   expect(plan.publicUrl).toBe(url);
   expect(plan.mailUrl).toBe(url.replace(/1$/, '2'));
   const inner = plan.roles.filter(({ name }) => ['keysigner', 'dbwriter'].includes(name));
@@ -250,7 +251,7 @@ test('with --https, the storage service uses TLS only if its URL is https', () =
   const storageOf = (...parameters: string[]) =>
     planBox(loadBoxConfig({ parameters, environment: {} }), {
       ...PLAN_OPTIONS,
-      ring: undefined,
+      cassandra: undefined,
       certificate,
     }).roles.find(({ name }) => name === 'syncstorage');
   expect(storageOf('--https')?.heartbeatUrl).toBe('http://127.0.0.1:7/__heartbeat__');
@@ -428,7 +429,7 @@ test.each(['mozilla', 'Mozilla', 'https://accounts.firefox.com/', 'https://api.a
   '--accounts %s runs three roles in production without email, for the users of Mozilla accounts',
   (accounts) => {
     const config = withAccounts(accounts, '--production', '--url', 'https://sync.example.org', '--data', '/d');
-    const { roles, externalAccounts } = planBox(config, { ...PLAN_OPTIONS, ring: undefined });
+    const { roles, externalAccounts } = planBox(config, { ...PLAN_OPTIONS, cassandra: undefined });
     expect(externalAccounts).toEqual({ accounts: 'mozilla', tokensUrl: 'https://sync.example.org/1.0/sync/1.5' });
     expect(roles.map(({ name }) => name)).toEqual(['syncstorage', 'dbwriter', 'tokenserver']);
     expect(readDbwriterConfig(roles[1]?.settings ?? {})).toMatchObject({ DBWRITER_MAIL_TRANSPORT: 'none' });

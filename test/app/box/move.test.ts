@@ -38,7 +38,7 @@ const startAt = (url: string) => {
     ports: PORTS,
     data,
     release: '/',
-    ring: undefined,
+    cassandra: undefined,
   });
   const log = pino({ level: 'warn' }, { write: (line: string) => void warnings.push(JSON.parse(line).msg) });
   return migrateToCurrentUrl({ data, plan, log });

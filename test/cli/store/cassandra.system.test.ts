@@ -36,7 +36,7 @@ const WAIT = { timeoutMs: 120_000, everyMs: 1000 };
 
 async function startCluster(cleanup: AsyncDisposableStack) {
   const folder = tempDir(memoryTmpdir());
-  const ports = await findPorts({ ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 });
+  const ports = await findPorts({ cassandraCql: 0, cassandraInternode: 0, cassandraManagement: 0, cassandraJmx: 0 });
   const { child, bringUp, connection } = await startBoxCassandra({
     ...{ folder, secretsFolder: folder, ports, log: SILENT, onFatalExit: () => undefined },
     jarsFolder: await fetchCassandra({ root: process.cwd() }),
@@ -48,7 +48,7 @@ async function startCluster(cleanup: AsyncDisposableStack) {
     cpSync(join(folder, `ring-role-${role}.json`), join(folder, `ring-role/${role}.json`));
   const { contactPoints: address, port: cqlPort, dataCentre } = connection;
   const node = { name: 'ring-1', dataCentre, rack: 'local', address, cqlPort, seed: true };
-  const nodes = [{ ...node, managementUrl: managementUrl(ports.ringManagement) }];
+  const nodes = [{ ...node, managementUrl: managementUrl(ports.cassandraManagement) }];
   const regions = [{ name: dataCentre, holds: 'everything', replicationFactor: 1, nodes }];
   const file = join(folder, 'ring.json');
   writeFileSync(

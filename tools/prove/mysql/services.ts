@@ -63,7 +63,7 @@ export async function startMysqlServices(
   };
   const plan = ({ region, folder, data, ports }: RegionOptions) => {
     const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
-    const options = { data, ports: { ...ports, ...portsOf(region) }, release: folder, ring: undefined };
+    const options = { data, ports: { ...ports, ...portsOf(region) }, release: folder, cassandra: undefined };
     return planBox(loadBoxConfig({ parameters, environment: {} }), options).roles.map((role) => {
       const name = MYSQL_ROLES.find((candidate) => candidate === role.name);
       const kept = Object.entries(role.settings).filter(([setting]) => !setting.endsWith('_SQLITE_FILE'));

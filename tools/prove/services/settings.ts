@@ -47,7 +47,7 @@ export function planRegionServices(
 ): readonly Role[] {
   const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
   const box = loadBoxConfig({ parameters, environment: {} });
-  const { roles } = planBox(box, { ...options, release: folder, ring: cluster.access(region) });
+  const { roles } = planBox(box, { ...options, release: folder, cassandra: cluster.access(region) });
   const overrides = settingOverrides(region, cluster);
   // No scenario calls the token server.
   return roles
