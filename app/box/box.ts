@@ -145,8 +145,8 @@ export async function runBox({
       ca,
       isStoragePortTaken,
     };
-    const { plan, backups, admin, usersByNode = storageHistory.people } = await startAll(context);
-    const storageBefore = { ...storageHistory, people: usersByNode };
+    const { plan, backups, admin, usersByNode = storageHistory.usersByNode } = await startAll(context);
+    const storageBefore = { ...storageHistory, usersByNode };
     const endpoints = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
     for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
     await awaitRoles(plan, context, chownNewFiles);
@@ -219,7 +219,7 @@ interface Started {
   readonly plan: BoxPlan;
   readonly backups: StartingScheduler | undefined;
   readonly admin: Admin | undefined;
-  readonly usersByNode: StorageHistory['people'] | undefined;
+  readonly usersByNode: StorageHistory['usersByNode'] | undefined;
 }
 
 /** Installs the shutdown handlers and starts all services. The database is ready before its clients start. */

@@ -29,7 +29,7 @@ export interface BuiltInStorage {
   readonly url: string;
 }
 
-type PreviousState = Omit<StorageHistory, 'people'>;
+type PreviousState = Omit<StorageHistory, 'usersByNode'>;
 
 /**
  * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with

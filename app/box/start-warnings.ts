@@ -23,7 +23,7 @@ interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNo
   readonly isStoragePortTaken: boolean;
   /** The port of the storage service, or 0 if it is disabled. */
   readonly storagePort: number;
-  readonly storageBefore: Pick<StorageHistory, 'hasRecords' | 'addresses' | 'people'>;
+  readonly storageBefore: Pick<StorageHistory, 'hasRecords' | 'addresses' | 'usersByNode'>;
 }
 
 /** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
@@ -121,7 +121,7 @@ function lostDataWarnings({ storagePort, storageBefore, storageNode }: Endpoints
   if (storagePort === 0) return [];
   const isTakenOver = !storageBefore.hasRecords && storageNode === DEFAULT_STORAGE_NODE;
   return [
-    ...(isTakenOver && (storageBefore.people.get(DEFAULT_STORAGE_NODE) ?? 0) > 0
+    ...(isTakenOver && (storageBefore.usersByNode.get(DEFAULT_STORAGE_NODE) ?? 0) > 0
       ? [
           `BOX_STORAGE_NODE: is missing, but users have stored data at ${DEFAULT_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE}`,
         ]

@@ -21,8 +21,8 @@ export interface StorageHistory {
   readonly hasRecords: boolean;
   /** The URLs that the built-in storage service has had, oldest first. */
   readonly addresses: readonly string[];
-  /** The number of users per storage node. */
-  readonly people: ReadonlyMap<string, number>;
+  /** The number of users of each storage node, by the node's URL. */
+  readonly usersByNode: ReadonlyMap<string, number>;
 }
 
 export function readStorageHistory(
@@ -33,7 +33,7 @@ export function readStorageHistory(
     nodeSecrets,
     hasRecords: existsSync(recordsFile),
     addresses: readBuiltInNodeUrls(recordsFile),
-    people: new Map(tryRead(sqliteFile, readUserCounts)),
+    usersByNode: new Map(tryRead(sqliteFile, readUserCounts)),
   };
 }
 
@@ -91,8 +91,8 @@ export function readActivity(recordsFile: string, uid: number): DataActivity {
 }
 
 function readUserCounts(database: DatabaseSync): readonly (readonly [string, number])[] {
-  const nodes = database.prepare('SELECT node, current_load AS people FROM nodes').all();
-  return nodes.map(({ node, people }) => [String(node), Number(people)]);
+  const nodes = database.prepare('SELECT node, current_load AS users FROM nodes').all();
+  return nodes.map(({ node, users }) => [String(node), Number(users)]);
 }
 
 /** @returns undefined if the file is missing or corrupt. The service that owns the file reports that error. */

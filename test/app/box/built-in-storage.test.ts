@@ -20,7 +20,7 @@ const historyOf = (nodes: readonly string[], own: readonly string[] = []): Stora
   nodeSecrets: { kind: 'listed', nodes: Object.fromEntries(nodes.map((node) => [node, [SECRET]])) },
   hasRecords: own.length > 0,
   addresses: own,
-  people: new Map(nodes.map((node) => [node, 1])),
+  usersByNode: new Map(nodes.map((node) => [node, 1])),
 });
 const NEW = historyOf([]);
 const [DEFAULT_NODE, TAKEN] = ['http://127.0.0.1:8000', 'http://127.0.0.1:4711'] as const;

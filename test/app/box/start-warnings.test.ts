@@ -16,7 +16,7 @@ const PRODUCTION = [
 ];
 
 const DEFAULT_NODE = 'http://127.0.0.1:8000';
-const EMPTY_HISTORY = { hasRecords: false, addresses: [] as readonly string[], people: new Map<string, number>() };
+const EMPTY_HISTORY = { hasRecords: false, addresses: [] as readonly string[], usersByNode: new Map<string, number>() };
 
 /** Returns the warnings, and asserts that each starts with an option or variable name. */
 function warningsOf(
@@ -88,14 +88,14 @@ test.each([
 });
 
 test('a box with Sync data advises freeing the storage port', () => {
-  const before = { hasRecords: true, addresses: [DEFAULT_NODE], people: new Map([[DEFAULT_NODE, 3]]) };
+  const before = { hasRecords: true, addresses: [DEFAULT_NODE], usersByNode: new Map([[DEFAULT_NODE, 3]]) };
   expect(warningsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true, before })).toEqual([
     expect.stringMatching(/^--storage-port: .*stop that program/),
   ]);
 });
 
 test("warns when a new storage service takes over an external server's address", () => {
-  const before = { ...EMPTY_HISTORY, people: new Map([[DEFAULT_NODE, 3]]) };
+  const before = { ...EMPTY_HISTORY, usersByNode: new Map([[DEFAULT_NODE, 3]]) };
   const warnings = (parameters: readonly string[], changes = {}) =>
     warningsOf({ parameters, environment: {} }, { isStoragePortTaken: false, before: { ...before, ...changes } });
   expect(warnings([])).toEqual([
@@ -103,7 +103,7 @@ test("warns when a new storage service takes over an external server's address",
   ]);
   expect(warnings(['--storage-node', DEFAULT_NODE])).toEqual([]);
   expect(warnings([], { hasRecords: true, addresses: [DEFAULT_NODE] })).toEqual([]);
-  expect(warnings([], { people: new Map([[DEFAULT_NODE, 0]]) })).toEqual([]);
+  expect(warnings([], { usersByNode: new Map([[DEFAULT_NODE, 0]]) })).toEqual([]);
 });
 
 test('lists the variables that are ignored because options were given', () => {

@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 
 test('returns an empty history for a new box and creates no files', () => {
-  const nothing = { nodeSecrets, hasRecords: false, addresses: [], people: new Map() };
+  const nothing = { nodeSecrets, hasRecords: false, addresses: [], usersByNode: new Map() };
   expect(readStorageHistory(files, nodeSecrets)).toEqual(nothing);
   expect(readStorageHistory(files, nodeSecrets)).toEqual(nothing);
 });
@@ -38,10 +38,14 @@ test('counts users per node', async () => {
   const user = { service: 'sync-1.5', email: 'a@accounts.example' };
   await store.assignUser(user, { seen: undefined, claims: { generation: 1n, keysChangedAt: 1n, clientState: 'aa' } });
   await store.close();
-  expect(readStorageHistory(files, nodeSecrets).people).toEqual(new Map([[FIRST, 1]]));
+  expect(readStorageHistory(files, nodeSecrets).usersByNode).toEqual(new Map([[FIRST, 1]]));
 });
 
 test('ignores corrupt databases', () => {
   for (const file of Object.values(files)) writeFileSync(file, 'x'.repeat(5000));
-  expect(readStorageHistory(files, nodeSecrets)).toMatchObject({ hasRecords: true, addresses: [], people: new Map() });
+  expect(readStorageHistory(files, nodeSecrets)).toMatchObject({
+    hasRecords: true,
+    addresses: [],
+    usersByNode: new Map(),
+  });
 });
