@@ -228,7 +228,7 @@ async function startAll(context: StartContext): Promise<Started> {
   const children: Stoppable[] = [];
   const shutdown = createShutdown(children, output.log, async () => {
     await output.ended();
-    data.release();
+    data.unlock();
   });
   const backups = await openBackups(context);
   if (backups !== undefined) children.push(backups);

@@ -30,8 +30,8 @@ export interface DataFolder {
   /** The folder of the local Cassandra node. Unused with SQLite. */
   readonly cassandraFolder: string;
   readonly secrets: SecretReferences;
-  /** Releases the lock on the folder. */
-  release(): void;
+  /** Lets another process open the folder. */
+  unlock(): void;
 }
 
 /** The folder is unusable or locked by another box. */
@@ -55,7 +55,7 @@ export interface OpenedDataFolder extends DataFolder {
 export async function openDataFolder(folder: string): Promise<OpenedDataFolder> {
   const secretsFolder = join(folder, 'secrets');
   await makePrivate(folder);
-  const release = await lockFolder(folder);
+  const unlock = await lockFolder(folder);
   try {
     // Finish a restore that was interrupted by a crash.
     await completeRestore(folder);
@@ -75,10 +75,10 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
       cassandraFolder: join(folder, 'ring'),
       secrets,
       notices,
-      release,
+      unlock,
     };
   } catch (error) {
-    release();
+    unlock();
     throw error;
   }
 }

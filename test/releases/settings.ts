@@ -38,7 +38,7 @@ export async function currentRoles({ ports, publicPorts, dataFolder, program }: 
   });
   const data = await openDataFolder(dataFolder);
   await ensureStorageNodeSecret(data, resolveStorageNode(config, ports.syncstorage));
-  data.release();
+  data.unlock();
   return planBox(config, { ports, data, release: program, cassandra: undefined }).roles;
 }
 

@@ -57,7 +57,7 @@ export interface Services {
  * no secrets.
  */
 export async function createDataFolder(folder: string): Promise<void> {
-  (await openDataFolder(folder)).release();
+  (await openDataFolder(folder)).unlock();
 }
 
 /** Starts the roles and waits until all are healthy. @throws Error on timeout. */
@@ -67,7 +67,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
   const processArgs = bench.isBrief ? ['--processes', '1'] : ['--separate-processes'];
   const config = loadBoxConfig({ parameters: ['--data', folder, ...processArgs, ...parameters], environment: {} });
   const dataFolder = await openDataFolder(folder);
-  bench.addCleanup(dataFolder.release);
+  bench.addCleanup(dataFolder.unlock);
   const ports = await findPorts({
     webhead: 0,
     mailHttp: 0,

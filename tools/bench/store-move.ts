@@ -40,7 +40,7 @@ async function measure(accounts: number) {
   const data = await openDataFolder(folder);
   await writeOperatorsFile(data, { accountsUrl: 'https://accounts.example.org', dbwriterPort: 0 });
   await fill(data.sqliteFile, accounts, (await readKeyring(data.secrets.sealingKeyring)).keyring);
-  data.release();
+  data.unlock();
 
   const serverSeconds = async () => (await readCpuMs(Number(server.pid()))) / 1000;
   const [serverBefore, startedAt] = [await serverSeconds(), performance.now()];

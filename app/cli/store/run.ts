@@ -187,7 +187,7 @@ async function lockBox(folder: string, cleanup: AsyncDisposableStack) {
     if ((error.cause as Error | undefined)?.name !== 'LockHeld') throw error;
     throw new Error(`a box, a restore or another move is running on ${folder}: stop it first`);
   });
-  cleanup.defer(data.release);
+  cleanup.defer(data.unlock);
   return data;
 }
 

@@ -44,7 +44,7 @@ const PLAN_OPTIONS = {
       dbwriterToSyncstorage: 'file:/d/9',
       tokenSigning: 'file:/d/7',
     },
-    release: () => undefined,
+    unlock: () => undefined,
   },
   release: '/release',
 };

@@ -23,14 +23,14 @@ const replaceKeyring = () => writeFileSync(at(KEYRING), JSON.stringify(createKey
 
 beforeEach(async () => {
   folder = tempDir();
-  (await openDataFolder(folder)).release();
+  (await openDataFolder(folder)).unlock();
 });
 
 /** Runs the checks of a start. @returns its log lines, or its exit code and message */
 async function start(store: 'sqlite' | 'cassandra' = 'sqlite', needsRecords = true) {
   try {
     const data = await openDataFolder(folder);
-    data.release();
+    data.unlock();
     return [...data.notices, ...(await checkData(data, { store, keyring: await currentKeyring(), needsRecords }))];
   } catch (error) {
     return toStartFailure(error) ?? error;
@@ -155,7 +155,7 @@ describe('with accounts in SQLite', () => {
 describe('with accounts in Cassandra', () => {
   beforeEach(async () => {
     const data = await openDataFolder(folder);
-    data.release();
+    data.unlock();
     await openCassandraSecrets(data.secretsFolder, '127.0.0.1');
     mkdirSync(at('ring/data'), { recursive: true });
     await writeKeyringCanary(data, await currentKeyring());

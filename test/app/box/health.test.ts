@@ -81,7 +81,7 @@ test('the disk check fails when a database is on another disk, and that one is f
     await expect(checks.get('disk')?.()).rejects.toThrow(`the disk of ${data.sqliteFile} has less than 16 MiB free`);
   } finally {
     statfs.mockRestore();
-    data.release();
+    data.unlock();
     await temporary.remove();
   }
 });

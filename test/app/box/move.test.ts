@@ -59,7 +59,7 @@ beforeEach(async () => {
   });
 });
 afterEach(async () => {
-  data.release();
+  data.unlock();
   await temporary.remove();
 });
 

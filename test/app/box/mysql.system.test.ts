@@ -65,7 +65,7 @@ async function start(changes: object = {}, store: 'mysql' | 'sqlite' = 'mysql'):
   } catch (error) {
     return `${toStartFailure(error)?.exitCode}: ${(error as Error).message}`;
   } finally {
-    data.release();
+    data.unlock();
   }
 }
 
@@ -206,7 +206,7 @@ test('a release bundle moves the accounts to MySQL and back, and exits with 78 f
   box.addSyncUser(1, accountOf(1).uid);
   const data = await openDataFolder(box.folder);
   await writeOperatorsFile(data, { accountsUrl: 'http://127.0.0.1:9000', certificateFile: undefined, dbwriterPort: 1 });
-  data.release();
+  data.unlock();
   await using target = await createDatabase('target');
   const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
   const move = (from: string, to: string) =>

@@ -114,10 +114,10 @@ test('lists the variables that are ignored because options were given', () => {
 
 test('makes a world-readable secret private, and rejects a corrupt one', async () => {
   const folder = tempDir();
-  (await openDataFolder(folder)).release();
+  (await openDataFolder(folder)).unlock();
   const secret = join(folder, 'secrets/token-signing.json');
   chmodSync(secret, 0o644);
-  (await openDataFolder(folder)).release();
+  (await openDataFolder(folder)).unlock();
   expect(statSync(secret).mode & 0o777).toBe(0o600);
   rmSync(secret);
   writeFileSync(secret, 'x'.repeat(70_000));

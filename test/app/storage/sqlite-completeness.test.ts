@@ -20,7 +20,7 @@ beforeEach(async () => {
   const box = await makeStoppedBox(join(tempDir(memoryTmpdir()), 'data'));
   box.withRecords((records) => records.write({ uid: 1, collection: 'tabs' }, [record('a', 'sealed')]));
   data = await openDataFolder(box.folder);
-  data.release();
+  data.unlock();
   writeRecordsMarker(data.recordsFile);
 }, 60_000);
 

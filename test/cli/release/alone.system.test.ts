@@ -62,7 +62,7 @@ afterAll(() => {
 
 async function fillSettings(tls: string): Promise<void> {
   const data = await openDataFolder(join(hostRoot, 'data'));
-  data.release();
+  data.unlock();
   const ports = await findPorts({
     webhead: 0,
     tokenserver: 0,

@@ -25,7 +25,7 @@ async function createBox(host = PROD.accountsName): Promise<string> {
   const data = await openDataFolder(folder);
   await writeOperatorsFile(data, { accountsUrl: `https://${host}`, dbwriterPort: 0 });
   await asDbwriter(sqliteStore(data.sqliteFile), (store) => addAccount(store, 1));
-  data.release();
+  data.unlock();
   return folder;
 }
 

@@ -56,7 +56,7 @@ export async function makeStoppedBox(folder: string): Promise<StoppedBox> {
 
 /** Like {@link makeStoppedBox}, but with new secrets. */
 export async function makeUnrelatedBox(folder: string): Promise<StoppedBox> {
-  (await openDataFolder(folder)).release();
+  (await openDataFolder(folder)).unlock();
   const box = stoppedBoxAt(folder);
   await box.withAccounts((store) => store.ping());
   return box;

@@ -26,8 +26,8 @@ export async function fillSyncData(dataDir: string, users: number, context: RunC
   const { log, progress, signal, defer } = context;
   const { storedBytesPerUser } = ASSUMPTIONS;
   // A box refuses a folder that has Sync data but no secrets or accounts database.
-  const { sqliteFile, recordsFile, release } = await openDataFolder(dataDir);
-  release();
+  const { sqliteFile, recordsFile, unlock } = await openDataFolder(dataDir);
+  unlock();
   const { database, close } = openSqlite({ file: sqliteFile, readOnly: false });
   await migrateToLatest(database).finally(close);
   const lastUid = minNewUid(Date.now() + UID_MARGIN_MS);

@@ -90,7 +90,7 @@ export async function startServices(
     stop: async () => {
       for (const service of [...allProcesses].reverse()) await service.stop();
       closeSync(log);
-      data.release();
+      data.unlock();
       await rm(folder, { recursive: true, force: true });
     },
   };

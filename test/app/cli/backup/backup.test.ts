@@ -103,9 +103,9 @@ describe('a backup', () => {
     await expect(command('backup', file, '--data', ring)).rejects.toMatchObject(refused(/accounts in Cassandra/));
     // A running box that has switched from SQLite to Cassandra.
     await mkdir(join(box.folder, 'ring'));
-    const { release } = await openDataFolder(box.folder);
+    const { unlock } = await openDataFolder(box.folder);
     await expect(backUp()).rejects.toMatchObject(refused(/accounts in Cassandra/));
-    release();
+    unlock();
     await backUp();
   });
 });
@@ -159,7 +159,7 @@ describe('a restore into a folder without newer accounts', () => {
     expect(other.rows('SELECT 1 FROM oneTimeTokens WHERE deadAt IS NULL')).toEqual([]);
     expect(other.rows('SELECT 1 FROM devices')).toEqual([]);
     // New signing keys invalidate everything that was signed before.
-    (await openDataFolder(other.folder)).release();
+    (await openDataFolder(other.folder)).unlock();
     for (const name of ['secrets/key-set.json', 'secrets/token-key-set.json'])
       expect(await readFile(join(other.folder, name))).not.toEqual(await readFile(join(box.folder, name)));
     const keyring = 'secrets/sealing-keyring.json';
@@ -228,9 +228,9 @@ describe('a restore changes nothing', () => {
 
   test('while a box is running', async () => {
     await backUp();
-    const { release } = await openDataFolder(box.folder);
+    const { unlock } = await openDataFolder(box.folder);
     await unchanged(/^picl-idp: a box is running on .*: stop it first/);
-    release();
+    unlock();
   });
 
   test('if the file is truncated, modified or not a backup', async () => {
@@ -271,7 +271,7 @@ test('the next start of the box completes an interrupted restore', async () => {
   await expect(command('backup', join(folder.path, 'b'), '--data', box.folder)).rejects.toMatchObject(
     refused(/a restore into .* was interrupted/),
   );
-  (await openDataFolder(box.folder)).release();
+  (await openDataFolder(box.folder)).unlock();
   expect(existsSync(ready)).toBe(false);
   expect(box.withRecords((records) => syncIdIn(records.record(META, 'global')?.payload))).not.toBe(GLOBAL.syncID);
 });

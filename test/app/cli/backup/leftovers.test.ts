@@ -49,7 +49,7 @@ test('a backup keeps unrelated folders and those of running backups', async () =
 
 test.each([
   ['restore', () => command('restore', join(folder.path, 'box.tar.gz'), '--data', box.folder)],
-  ['start of the box', async () => (await openDataFolder(box.folder)).release()],
+  ['start of the box', async () => (await openDataFolder(box.folder)).unlock()],
 ])('the next %s removes an uncommitted staging folder', async (_what, next) => {
   await backUp('box.tar.gz');
   await cp(join(box.folder, 'secrets'), join(box.folder, 'restore.4711/secrets'), { recursive: true });

@@ -115,8 +115,8 @@ function rows(name: string, query: string) {
 
 /** Opens the folder as the next start does, and compares it with the model. */
 async function expectModel(): Promise<void> {
-  const { release, secrets, sqliteFile } = await openDataFolder(data);
-  release();
+  const { unlock, secrets, sqliteFile } = await openDataFolder(data);
+  unlock();
   const userOf = (uid: unknown) => Number.parseInt(String(uid).slice(-8), 16);
   const accounts = rows('accounts.sqlite', 'SELECT uid, generation FROM accounts WHERE deadAt IS NULL');
   const sessions = rows('accounts.sqlite', 'SELECT uid FROM sessions WHERE deadAt IS NULL ORDER BY uid');

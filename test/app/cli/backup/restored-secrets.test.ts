@@ -27,7 +27,7 @@ const restore = async (to = box.folder) =>
   JSON.parse((await command('restore', join(folder.path, 'box.tar.gz'), '--data', to, '--json')).stdout);
 const secret = (name: string) => readFile(join(box.folder, name), 'utf8');
 const lose = (name: string) => rm(join(box.folder, name));
-const startOnce = async () => (await openDataFolder(box.folder)).release();
+const startOnce = async () => (await openDataFolder(box.folder)).unlock();
 
 describe('a box that has lost its keyring', () => {
   const replaceKeyring = () => writeFile(join(box.folder, KEYRING), JSON.stringify(createKeyring()));
@@ -102,7 +102,7 @@ describe('restored storage node secrets', () => {
   const start = async (path: string, node = OWN, isOwn = true, addresses: readonly string[] = []) => {
     const data = await openDataFolder(path);
     await ensureStorageNodeSecret(data, node, { isOwn, addresses });
-    data.release();
+    data.unlock();
     return secretsAt(path);
   };
 
