@@ -246,7 +246,7 @@ async function startAll(context: StartContext): Promise<Started> {
   const highestUid = readHighestUid(data.recordsFile);
   const plan = planBox(config, { ports, data, release, cassandra, mysql, certificate, highestUid });
   await migrateToCurrentUrl({ data, plan, log: output.log });
-  await writeLocalStorage(config.BOX_DATA_FOLDER, plan.localStorage);
+  await writeLocalStorage(config.BOX_DATA_FOLDER, plan.builtInStorage);
   const checkHealth = createBoxChecker(plan, context);
   const healthUrl = plan.externalAccounts === undefined ? await serveHealth(checkHealth) : undefined;
   const collectMetrics = await startMetricsServer(plan, context, backups);
@@ -269,9 +269,9 @@ async function startAll(context: StartContext): Promise<Started> {
       await startStatusServer(plan.externalAccounts, { ...context, checkHealth, sharing: runner.sharing() }),
     );
   }
-  if (plan.tokensUrl !== undefined) {
+  if (plan.tokenEndpoint !== undefined) {
     const program = join(release, 'picl-idp.js');
-    children.push(watchRotations({ reference: data.secrets.tokenSigning, local: plan.localStorage, log: output.log }));
+    children.push(watchRotations({ reference: data.secrets.tokenSigning, local: plan.builtInStorage, log: output.log }));
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
   return { plan, backups, admin, usersByNode: mysql?.usersByNode };
@@ -336,11 +336,12 @@ async function awaitRoles(plan: BoxPlan, context: StartContext, onServing: () =>
 }
 
 async function applyStorageCapacity(
-  { storageUrl: node }: BoxPlan,
+  { builtInStorage }: BoxPlan,
   { config, data, ports, output }: StartContext,
   { hasRecords }: StorageHistory,
 ): Promise<void> {
   const { BOX_STORAGE_CAPACITY: capacity, BOX_DATA_FOLDER: folder } = config;
+  const node = builtInStorage?.node;
   if (capacity === undefined || node === undefined) return;
   // Imported lazily, because a supervisor otherwise needs no dbwriter client.
   const { applyCapacityAtStart } = await import('./storage-capacity.ts');

@@ -21,14 +21,6 @@ const PRODUCTION_QUOTA_MIB = 1000;
 /** The default number of users in production, which keeps open sign-up from filling the disk. */
 export const DEFAULT_STORAGE_CAPACITY = 100;
 
-/** URLs of the built-in storage service. */
-export interface BuiltInStorage {
-  /** The public URL that clients use. */
-  readonly node: string;
-  /** The internal URL that the other services use. */
-  readonly url: string;
-}
-
 type PreviousState = Omit<StorageHistory, 'usersByNode'>;
 
 /**

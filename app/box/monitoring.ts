@@ -53,6 +53,6 @@ export async function startMetricsServer(plan: BoxPlan, context: MonitoringConte
 function sqliteFiles(plan: BoxPlan, { config, data }: MonitoringContext): readonly string[] {
   return [
     ...(storeKindOf(config) === 'sqlite' ? [data.sqliteFile] : []),
-    ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
+    ...(plan.builtInStorage === undefined ? [] : [data.recordsFile]),
   ];
 }

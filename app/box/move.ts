@@ -45,7 +45,7 @@ interface MoveOptions {
   readonly data: Pick<DataFolder, 'sqliteFile' | 'recordsFile'> & {
     readonly secrets: Pick<DataFolder['secrets'], 'tokenSigning'>;
   };
-  readonly plan: Pick<BoxPlan, 'publicUrl' | 'storageUrl' | 'roles' | 'externalAccounts'>;
+  readonly plan: Pick<BoxPlan, 'publicUrl' | 'builtInStorage' | 'roles' | 'externalAccounts'>;
   readonly log: Log;
 }
 
@@ -58,7 +58,7 @@ export async function migrateToCurrentUrl(options: MoveOptions): Promise<void> {
   const { data, plan, log } = options;
   const host = new URL(plan.publicUrl).host;
   const dbwriterSettings = plan.roles.find(({ name }) => name === 'dbwriter')?.settings ?? {};
-  const { storageUrl: node } = plan;
+  const node = plan.builtInStorage?.node;
   const hasNodeMoved = node !== undefined && readBuiltInNodeUrls(data.recordsFile).some((address) => address !== node);
   const usesSqlite = dbwriterSettings['DBWRITER_STORE'] === 'sqlite';
   // The users of an external accounts service are named after its host, which cannot change.

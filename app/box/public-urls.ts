@@ -28,7 +28,7 @@ interface Probe {
 /** Returns a request for each service whose URL the operator has set. */
 export function publicProbes(
   config: BoxConfig,
-  { publicUrl, tokensUrl, storageUrl, externalAccounts }: BoxPlan,
+  { publicUrl, tokenEndpoint, builtInStorage, externalAccounts }: BoxPlan,
 ): Probe[] {
   const probes: Probe[] = [];
   const rejectsWith = (header: string) => (response: IncomingMessage) =>
@@ -39,11 +39,11 @@ export function publicProbes(
       service: 'accounts service',
       isFromService: ({ statusCode, headers }) => statusCode === 200 && /json/.test(headers['content-type'] ?? ''),
     });
-  if (config.BOX_TOKEN_URL !== undefined && tokensUrl !== undefined)
-    probes.push({ url: tokensUrl, service: 'token server', isFromService: rejectsWith('x-timestamp') });
-  if (storageUrl !== undefined && hasPublicStorageUrl(config))
+  if (config.BOX_TOKEN_URL !== undefined && tokenEndpoint !== undefined)
+    probes.push({ url: tokenEndpoint, service: 'token server', isFromService: rejectsWith('x-timestamp') });
+  if (builtInStorage !== undefined && hasPublicStorageUrl(config))
     probes.push({
-      url: `${storageUrl}/1.5/0/info/collections`,
+      url: `${builtInStorage.node}/1.5/0/info/collections`,
       service: 'storage service',
       isFromService: rejectsWith('x-weave-timestamp'),
     });

@@ -31,16 +31,16 @@ export function printReady(plan: BoxPlan, result: StartResult): void {
 
 /** The last line signals that all services are ready. */
 function linesToParse(plan: BoxPlan, { authorityFile, admin, startupMs }: StartResult): readonly string[] {
-  const { publicUrl, mailUrl, tokensUrl, storageUrl, externalAccounts } = plan;
+  const { publicUrl, mailUrl, tokenEndpoint, builtInStorage, externalAccounts } = plan;
   const lines: string[] = [];
   // Without a token server, Firefox has nothing to sync with.
-  if (tokensUrl !== undefined) {
+  if (tokenEndpoint !== undefined) {
     const preferences =
       externalAccounts === undefined ? accountPreferences(publicUrl) : tokenServerPreference(externalAccounts);
     const assignments = Object.entries(preferences).map((preference) => preference.join('='));
-    lines.push(`firefox ${assignments.join(' ')}`, `tokens ${tokensUrl}`);
+    lines.push(`firefox ${assignments.join(' ')}`, `tokens ${tokenEndpoint}`);
   }
-  if (storageUrl !== undefined) lines.push(`storage ${storageUrl}`);
+  if (builtInStorage !== undefined) lines.push(`storage ${builtInStorage.node}`);
   if (authorityFile !== undefined) lines.push(`trust ${authorityFile} ${IMPORT_HINT}`);
   if (admin !== undefined) lines.push(`admin ${describeAdmin(admin)}`);
   const urls = mailUrl === undefined ? publicUrl : `${publicUrl} ${mailUrl}`;

@@ -18,7 +18,7 @@ import {
 import type { BoxPlan } from './roles.ts';
 import type { StorageHistory } from './storage-history.ts';
 
-interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNode'> {
+interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'storageNode'> {
   /** Whether the storage service could not start because its port is in use. */
   readonly isStoragePortTaken: boolean;
   /** The port of the storage service, or 0 if it is disabled. */
@@ -34,15 +34,15 @@ export function startWarnings(request: StartRequest, config: BoxConfig, plan: En
 }
 
 function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
-  const { publicUrl, tokensUrl } = plan;
+  const { publicUrl, tokenEndpoint } = plan;
   return [
     ...(isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined
       ? [
           `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,
         ]
       : []),
-    ...(tokensUrl !== undefined && isInsecureUrl(tokensUrl)
-      ? [`BOX_TOKEN_URL: an eavesdropper can steal users' storage tokens from ${tokensUrl}; use an https URL`]
+    ...(tokenEndpoint !== undefined && isInsecureUrl(tokenEndpoint)
+      ? [`BOX_TOKEN_URL: an eavesdropper can steal users' storage tokens from ${tokenEndpoint}; use an https URL`]
       : []),
     ...(advertisesLoopback(config)
       ? [`BOX_PUBLIC_URL: is missing, so remote browsers are sent to the loopback URL ${publicUrl}`]
@@ -56,7 +56,7 @@ function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] 
           'BOX_HAWK_SKEW_SECONDS: locks out current Firefox on desktops and phones, which does not sign requests; remove it unless all your clients use Hawk',
         ]),
     ...openInboxWarnings(config),
-    ...(tokensUrl === undefined
+    ...(tokenEndpoint === undefined
       ? noTokenServerWarnings(config)
       : [...storageWarnings(config, plan), ...lostDataWarnings(plan)]),
   ];
@@ -99,8 +99,8 @@ function noTokenServerWarnings(config: BoxConfig): readonly string[] {
 
 /** Warns if users cannot reach the storage service. */
 function storageWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
-  const { publicUrl, tokensUrl = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = plan;
-  const hasRemoteUsers = ![publicUrl, tokensUrl].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
+  const { publicUrl, tokenEndpoint = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = plan;
+  const hasRemoteUsers = ![publicUrl, tokenEndpoint].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
   const consequence =
     node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
   const fix = storageBefore.hasRecords

@@ -8,7 +8,8 @@ import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../../
 import { loadBoxConfig } from '../../app/box/options.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import { forkRole } from '../../app/box/role-process.ts';
-import { type MysqlAccess, planBox, type Role } from '../../app/box/roles.ts';
+import type { MysqlAccess } from '../../app/box/role-settings.ts';
+import { planBox, type Role } from '../../app/box/roles.ts';
 import { buildRelease } from '../../cli/release/build.ts';
 import { waitWhile } from '../waiting.ts';
 import { buildCheckout } from './base-checkout.ts';

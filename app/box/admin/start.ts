@@ -53,7 +53,7 @@ export async function startAdmin(plan: BoxPlan, context: AdminContext): Promise<
     timeoutMs: CALL_TIMEOUT_MS,
   });
   const writer = createRemoteWriter({ ...NODE_COMMANDS, ...OPERATOR_COMMANDS }, { caller });
-  const quotaMib = plan.storageUrl === undefined ? undefined : storageQuotaOf(config);
+  const quotaMib = plan.builtInStorage === undefined ? undefined : storageQuotaOf(config);
   const quotaBytes = quotaMib === undefined ? null : quotaMib * MIB;
   const hasLocalAccounts = plan.externalAccounts === undefined;
   const rejectedUsers = createRejectedUsers(trustedProxyCount(config), now);

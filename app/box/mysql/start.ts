@@ -26,7 +26,7 @@ import {
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, makePrivate } from '../data-folder.ts';
 import { DatabaseUnavailable } from '../database-process.ts';
 import { bindFolderToAccounts, type FolderContents } from '../external-accounts.ts';
-import type { MysqlAccess } from '../roles.ts';
+import type { MysqlAccess } from '../role-settings.ts';
 import { writeRoleLogins } from './logins.ts';
 import { openBoxMysql, writeStoreFile } from './open.ts';
 import { adoptDatabase, testKeyring } from './ownership.ts';

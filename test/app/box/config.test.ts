@@ -163,8 +163,8 @@ test('--https enables TLS only on the webhead and token server', () => {
   const config = loadBoxConfig({ parameters: ['--https'], environment: {} });
   const certificate = { authorityFile: '/d/a.pem', certificateFile: '/d/c.pem', keyFile: '/d/k.pem' };
   const plan = planBox(config, { ...PLAN_OPTIONS, cassandra: undefined, certificate });
-  const { publicUrl, mailUrl, tokensUrl, roles } = plan;
-  expect([publicUrl, mailUrl, tokensUrl]).toEqual([
+  const { publicUrl, mailUrl, tokenEndpoint, roles } = plan;
+  expect([publicUrl, mailUrl, tokenEndpoint]).toEqual([
     'https://127.0.0.1:1',
     'http://127.0.0.1:2',
     'https://127.0.0.1:6/1.0/sync/1.5',

@@ -29,7 +29,7 @@ function warningsOf(
   const config = loadBoxConfig(request);
   const warnings = startWarnings(request, config, {
     publicUrl: config.BOX_PUBLIC_URL ?? 'http://127.0.0.1:9000',
-    tokensUrl: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
+    tokenEndpoint: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
     storageNode: resolveStorageNode(config, isStoragePortTaken ? 0 : 8000),
     isStoragePortTaken,
     storagePort: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
