@@ -18,7 +18,8 @@ import {
 import type { BoxPlan } from './roles.ts';
 import type { StorageHistory } from './storage-history.ts';
 
-interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'storageNode'> {
+/** The URLs and ports that the box ended up with, and the state of its storage before this start. */
+interface StartOutcome extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'storageNode'> {
   /** Whether the storage service could not start because its port is in use. */
   readonly isStoragePortTaken: boolean;
   /** The port of the storage service, or 0 if it is disabled. */
@@ -27,14 +28,14 @@ interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'stora
 }
 
 /** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
-export function startWarnings(request: StartRequest, config: BoxConfig, plan: Endpoints): readonly string[] {
-  const warnings = collectWarnings(config, plan);
+export function startWarnings(request: StartRequest, config: BoxConfig, outcome: StartOutcome): readonly string[] {
+  const warnings = collectWarnings(config, outcome);
   const named = usesEnvironmentVariables(request) ? warnings : warnings.map(withOptionNames);
   return [...named, ...ignoredSettingWarnings(request)];
 }
 
-function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
-  const { publicUrl, tokenEndpoint } = plan;
+function collectWarnings(config: BoxConfig, outcome: StartOutcome): readonly string[] {
+  const { publicUrl, tokenEndpoint } = outcome;
   return [
     ...(isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined
       ? [
@@ -58,7 +59,7 @@ function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] 
     ...openInboxWarnings(config),
     ...(tokenEndpoint === undefined
       ? noTokenServerWarnings(config)
-      : [...storageWarnings(config, plan), ...lostDataWarnings(plan)]),
+      : [...storageWarnings(config, outcome), ...lostDataWarnings(outcome)]),
   ];
 }
 
@@ -98,8 +99,8 @@ function noTokenServerWarnings(config: BoxConfig): readonly string[] {
 }
 
 /** Warns if users cannot reach the storage service. */
-function storageWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
-  const { publicUrl, tokenEndpoint = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = plan;
+function storageWarnings(config: BoxConfig, outcome: StartOutcome): readonly string[] {
+  const { publicUrl, tokenEndpoint = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = outcome;
   const hasRemoteUsers = ![publicUrl, tokenEndpoint].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
   const consequence =
     node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
@@ -117,7 +118,7 @@ function storageWarnings(config: BoxConfig, plan: Endpoints): readonly string[] 
 }
 
 /** Warns if a new, empty storage service has taken over the address of an external one. */
-function lostDataWarnings({ storagePort, storageBefore, storageNode }: Endpoints): readonly string[] {
+function lostDataWarnings({ storagePort, storageBefore, storageNode }: StartOutcome): readonly string[] {
   if (storagePort === 0) return [];
   const isTakenOver = !storageBefore.hasRecords && storageNode === DEFAULT_STORAGE_NODE;
   return [

@@ -40,7 +40,7 @@ interface StartOptions {
   readonly beforeMigrations?: (steps: readonly string[]) => Promise<void>;
 }
 
-interface StartedMysql extends MysqlAccess {
+export interface StartedMysql extends MysqlAccess {
   readonly child: Child;
   readonly usersByNode: ReadonlyMap<string, number>;
 }

@@ -1,0 +1,159 @@
+/**
+ * The part of the startup of a box (the single-host deployment) that precedes all services. It locks and checks the
+ * data folder, opens the HTTPS certificate and chooses the ports.
+ */
+
+import { accessSync, constants } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { SealingKeyring } from '../domain/accounts/sealing.ts';
+import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
+import { smtpLogin } from '../mail/smtp-login.ts';
+import { describeFileError } from '../platform/file-errors.ts';
+import { trackNewFiles } from '../platform/file-owner.ts';
+import { readJsonSecret } from '../platform/secrets.ts';
+import { readKeyring } from '../services/dbwriter/keyring.ts';
+import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
+import type { BoxCassandraPorts } from './cassandra/cluster.ts';
+import { type BoxCertificate, openCertificate } from './certificate.ts';
+import { type BoxConfig, hasSeparateProcesses, storeKindOf } from './config.ts';
+import { checkData, checkSchemas, readFolderContents } from './data-checks.ts';
+import { DataFolderInvalid, ensureStorageNodeSecret, type OpenedDataFolder, openDataFolder } from './data-folder.ts';
+import { bindFolderToAccounts } from './external-accounts.ts';
+import { listenHostOf } from './listening.ts';
+import { hasMailSink } from './mail-settings.ts';
+import { type BoxPorts, findPorts, type RequestedPort } from './ports.ts';
+import { readStorageHistory, type StorageHistory } from './storage-history.ts';
+
+/** As a request, 0 asks for any free port. As a result of `findPorts`, it means that no port was allocated. */
+const ANY_FREE_PORT = 0;
+const NO_PORT = 0;
+
+export type AllPorts = BoxPorts & BoxCassandraPorts & { readonly metrics: number };
+
+export interface Preparation {
+  /**
+   * The configuration for the services. It differs from the operator's in one case: in development, a program that
+   * occupies the storage port is taken to be a storage server, and becomes BOX_STORAGE_NODE.
+   */
+  readonly effectiveConfig: BoxConfig;
+  readonly data: OpenedDataFolder;
+  readonly dataWarnings: readonly string[];
+  readonly keyring: SealingKeyring;
+  readonly certificate: (BoxCertificate & { readonly isReplaced: boolean }) | undefined;
+  readonly ports: AllPorts;
+  /** Whether the built-in storage service cannot run because another program uses its port. */
+  readonly isStoragePortTaken: boolean;
+  readonly storageHistory: StorageHistory;
+  /** Under sudo, gives the files that were created during this run to the owner of the data folder. */
+  readonly chownNewFiles: () => void;
+}
+
+export async function prepareStart(config: BoxConfig): Promise<Preparation> {
+  const { BOX_DATA_FOLDER: folder, BOX_SMTP_LOGIN_FILE: loginFile } = config;
+  // Fail early on a bad login file. Otherwise the dbwriter would crash in a loop.
+  if (loginFile !== undefined) await readJsonSecret(`file:${loginFile}`, smtpLogin);
+  if (hasSeparateProcesses(config)) checkTemporaryFolder();
+
+  const data = await openDataFolder(folder);
+  // Under sudo, the services create their databases and logs as root. Give those files to the owner of the data folder,
+  // so that a later start without sudo can use them.
+  const chownNewFiles = trackNewFiles(folder);
+  process.once('exit', chownNewFiles);
+
+  // Check the databases before anything else opens them, which would hide the loss of a write-ahead log.
+  const { keyring } = await readKeyring(data.secrets.sealingKeyring);
+  const store = storeKindOf(config);
+  // The database of Sync records belongs to the built-in storage service, which an external node replaces.
+  const needsRecords = config.BOX_STORAGE_NODE === undefined;
+  const dataWarnings = await checkData(data, { store, keyring, needsRecords });
+  await checkSchemas(data, { store, needsRecords });
+
+  const listenHost = listenHostOf(config);
+  const certificate =
+    config.BOX_HTTPS === true ? await openCertificate(join(folder, 'https'), Date.now(), listenHost) : undefined;
+
+  // The storage port depends on earlier runs, because users may be assigned to a URL that contains it.
+  const { nodeSecrets } = await readJsonSecret(data.secrets.tokenSigning, signingSecretSchema);
+  const storageHistory = readStorageHistory(data, nodeSecrets);
+  const portRequests = requestedPorts(config, storageHistory);
+  const ports = await findPorts(portRequests, {
+    webhead: listenHost,
+    tokenserver: listenHost,
+    mailHttp: listenHost,
+    metrics: listenHost,
+    syncstorage: storageListenHost(config),
+  });
+
+  // A folder that has users must not switch between local and external accounts. With MySQL, only the database knows
+  // whether there are users, so mysql/start.ts makes this check after it connects.
+  if (store !== 'mysql') await bindFolderToAccounts(config, data, () => readFolderContents(data));
+
+  const hasBuiltInStorage = ports.syncstorage !== NO_PORT;
+  const isStoragePortTaken = portRequests.syncstorage !== undefined && !hasBuiltInStorage;
+  const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
+  const storageNode = resolveStorageNode(effectiveConfig, ports.syncstorage);
+  await ensureStorageNodeSecret(data, storageNode, { isOwn: hasBuiltInStorage, addresses: storageHistory.addresses });
+
+  return {
+    effectiveConfig,
+    data,
+    dataWarnings,
+    keyring,
+    certificate,
+    ports,
+    isStoragePortTaken,
+    storageHistory,
+    chownNewFiles,
+  };
+}
+
+/**
+ * Checks that the temporary folder is writable. The webhead creates a socket there, and would otherwise crash in a
+ * loop.
+ */
+function checkTemporaryFolder(): void {
+  try {
+    accessSync(tmpdir(), constants.W_OK | constants.X_OK);
+  } catch (cause) {
+    throw new DataFolderInvalid(
+      `the temporary folder ${tmpdir()} cannot be used: ${describeFileError(cause, tmpdir())}. Set TMPDIR to another folder`,
+      { cause },
+    );
+  }
+}
+
+/**
+ * An undefined request allocates no port. The ports of the mail sink and Cassandra are allocated even if they do not
+ * run.
+ */
+function requestedPorts(
+  config: BoxConfig,
+  storageHistory: StorageHistory,
+): Record<keyof AllPorts, RequestedPort | undefined> {
+  return {
+    webhead: config.BOX_PORT,
+    mailHttp: hasMailSink(config) ? config.BOX_MAIL_PORT : ANY_FREE_PORT,
+    tokenserver: tokenServerPort(config),
+    syncstorage: storagePort(config, storageHistory),
+    metrics: config.BOX_METRICS_PORT,
+    mailSmtp: ANY_FREE_PORT,
+    dbwriter: ANY_FREE_PORT,
+    keysigner: ANY_FREE_PORT,
+    cassandraCql: ANY_FREE_PORT,
+    cassandraInternode: ANY_FREE_PORT,
+    cassandraManagement: ANY_FREE_PORT,
+    cassandraJmx: ANY_FREE_PORT,
+  };
+}
+
+function tokenServerPort(config: BoxConfig): RequestedPort {
+  if (config.BOX_TOKEN_PORT !== undefined) return config.BOX_TOKEN_PORT;
+  if (config.BOX_PORT === ANY_FREE_PORT) return ANY_FREE_PORT;
+  // Prefer the same port on every start, because browsers remember the URL.
+  const preferredPort = Math.max(config.BOX_PORT, config.BOX_MAIL_PORT) + 1;
+  // In production with BOX_URL, no other port will do, because the reverse proxy's configuration contains this one.
+  if (config.BOX_PRODUCTION && config.BOX_URL !== undefined) return preferredPort;
+  // Otherwise, take the first free port from there upwards.
+  return { from: preferredPort };
+}
