@@ -1,4 +1,9 @@
-/** Reads the configuration of the box (the single-host deployment), and rejects combinations that cannot work. */
+/**
+ * Reads the configuration of the box (the single-host deployment), and rejects combinations that cannot work.
+ *
+ * The text passed to `report` takes one of two forms. For a variable that is set, it describes the allowed values, and
+ * is printed as `NAME: got "VALUE", allowed: TEXT`. For a variable that is not set, it is printed as `NAME: TEXT`.
+ */
 
 import { relative } from 'node:path';
 import * as z from 'zod';
@@ -38,14 +43,16 @@ function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: 
 function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkMail(value, report);
   checkBackups(value, report);
-  checkStorage(value, report);
-  checkStore(value, report);
+  checkSyncStorage(value, report);
+  checkCassandra(value, report);
   checkMysql(value, report);
   checkHttps(value, report);
   checkAdmin(value, report);
+  // BOX_PROCESSES is the number of webhead processes.
   if (value.BOX_PROCESSES !== undefined && value.BOX_SEPARATE_PROCESSES === false)
     report('BOX_SEPARATE_PROCESSES', 'true when BOX_PROCESSES is set');
-  if (value.BOX_ACCOUNTS !== undefined) checkExternalAccounts(value, report);
+  const hasExternalAccounts = value.BOX_ACCOUNTS !== undefined;
+  if (hasExternalAccounts) checkExternalAccounts(value, report);
   else if (value.BOX_SIGN_UP === 'open' && value.BOX_SIGN_UP_ALLOW !== undefined)
     report('BOX_SIGN_UP', 'closed when BOX_SIGN_UP_ALLOW is set');
   if (value.BOX_PRODUCTION) checkProduction(value, report);
@@ -105,12 +112,13 @@ export function isWithinFolder(path: string, folder: string): boolean {
   return relative(folder, path).split('/')[0] !== '..';
 }
 
-function checkStorage(value: BoxConfig, report: ReportIssue): void {
+function checkSyncStorage(value: BoxConfig, report: ReportIssue): void {
   if (value.BOX_MANAGED_STORAGE === true && value.BOX_STORAGE_NODE === undefined)
     report('BOX_MANAGED_STORAGE', 'only with BOX_STORAGE_NODE');
   for (const name of ['BOX_STORAGE_PORT', 'BOX_STORAGE_URL', 'BOX_STORAGE_QUOTA_MIB', 'BOX_STORAGE_CAPACITY'] as const)
     if (value.BOX_STORAGE_NODE !== undefined && value[name] !== undefined)
       report(name, 'unset when BOX_STORAGE_NODE is set');
+  // Each of these may become the URL of a storage node, whose length the stores limit.
   for (const name of ['BOX_URL', 'BOX_STORAGE_NODE', 'BOX_STORAGE_URL'] as const)
     if (value[name] !== undefined && !isNodeAddress(value[name])) report(name, 'a URL of 64 characters at most');
 }
@@ -147,16 +155,20 @@ function checkAdmin(value: BoxConfig, report: ReportIssue): void {
     report('BOX_ADMIN', 'only with an https or loopback URL, which protects the admin token; set BOX_URL or BOX_HTTPS');
 }
 
-/** These checks also run on invalid settings, which have their own errors. */
+/**
+ * Whether browsers reach the box over plain HTTP at an address other than loopback. This must not throw on an invalid
+ * URL or host, which gets its own error.
+ */
 function isPlainHttpOnNetwork({ BOX_PUBLIC_URL: url, BOX_LISTEN_HOST: host = '127.0.0.1' }: BoxConfig): boolean {
   if (url !== undefined) return URL.parse(url)?.protocol === 'http:' && !isLoopbackUrl(url);
-  return BOX_OPTIONS.BOX_LISTEN_HOST.setting.safeParse(host).success && !isLoopbackUrl(`http://${localUrlHost(host)}`);
+  const isValidHost = BOX_OPTIONS.BOX_LISTEN_HOST.setting.safeParse(host).success;
+  return isValidHost && !isLoopbackUrl(`http://${localUrlHost(host)}`);
 }
 
 /** Characters that Java treats as list separators or as file URL syntax. */
 const JAVA_UNSAFE_CHARACTERS = /[:*?#%]/;
 
-function checkStore(value: BoxConfig, report: ReportIssue): void {
+function checkCassandra(value: BoxConfig, report: ReportIssue): void {
   const { BOX_STORE: store, BOX_CASSANDRA_JARS: jars } = value;
   if (store !== 'cassandra') {
     if (jars !== undefined) report('BOX_CASSANDRA_JARS', 'only with the cassandra store');
@@ -171,12 +183,18 @@ function checkStore(value: BoxConfig, report: ReportIssue): void {
   }
 }
 
+/** BOX_MYSQL_FILE describes an existing MySQL server. Without it, the mysql store starts a local one, BOX_MYSQLD. */
 function checkMysql(value: BoxConfig, report: ReportIssue): void {
   const { BOX_STORE: store, BOX_MYSQL_FILE: file, BOX_MYSQLD: mysqld } = value;
-  if (file !== undefined && (store ?? 'mysql') !== 'mysql') report('BOX_STORE', 'mysql when BOX_MYSQL_FILE is set');
-  if (store !== 'mysql' || file !== undefined) {
+  const hasOtherStore = store !== undefined && store !== 'mysql';
+  if (file !== undefined && hasOtherStore) report('BOX_STORE', 'mysql when BOX_MYSQL_FILE is set');
+
+  const startsLocalServer = store === 'mysql' && file === undefined;
+  if (!startsLocalServer) {
     if (mysqld !== undefined) report('BOX_MYSQLD', 'only with the mysql store, and without BOX_MYSQL_FILE');
-  } else if (value.BOX_PRODUCTION)
+    return;
+  }
+  if (value.BOX_PRODUCTION)
     report('BOX_MYSQL_FILE', 'is missing; production needs it, because the local MySQL server is for evaluation only');
   else if (mysqld === undefined)
     report('BOX_MYSQLD', 'is missing; the mysql store needs it or BOX_MYSQL_FILE, and npm start sets it');
@@ -187,7 +205,8 @@ export function storeKindOf(config: BoxConfig): 'sqlite' | 'cassandra' | 'mysql'
 }
 
 export function hasSeparateProcesses(config: BoxConfig): boolean {
-  return config.BOX_SEPARATE_PROCESSES ?? config.BOX_PROCESSES !== undefined;
+  const hasProcessCount = config.BOX_PROCESSES !== undefined;
+  return config.BOX_SEPARATE_PROCESSES ?? hasProcessCount;
 }
 
 export type BoxConfig = Readonly<z.infer<typeof BOX_SETTINGS>>;
