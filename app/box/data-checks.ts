@@ -20,7 +20,7 @@ import { findLostLog } from '../storage/sqlite-damage.ts';
 import { isCorruptionError } from '../storage/sqlite-errors.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import type { FolderContents } from './external-accounts.ts';
-import { RESTORE_HINT } from './folder-secrets.ts';
+import { RESTORE_HINT, secretFilePath } from './folder-secrets.ts';
 
 /** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
 const SAMPLE_ACCOUNTS = 1000;
@@ -257,8 +257,4 @@ function hasContent(file: string): boolean {
 
 function emptyOrMissing(file: string): string {
   return existsSync(file) ? 'empty' : 'missing';
-}
-
-function secretFilePath(reference: string): string {
-  return reference.slice('file:'.length);
 }

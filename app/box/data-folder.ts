@@ -3,17 +3,22 @@
  * generated on the first start.
  */
 
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { access, chmod, constants, mkdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { signingSecretSchema, withNewNodeSecret, withNodeSecret } from '../domain/assignments/signing-secret.ts';
+import {
+  type SigningSecret,
+  signingSecretSchema,
+  withNewNodeSecret,
+  withNodeSecret,
+} from '../domain/assignments/signing-secret.ts';
 import { chownFromRoot, ownerOfFolder } from '../platform/file-owner.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { LockHeld, lockForWriting } from '../storage/sql/dialect/sqlite.ts';
-import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
+import { isPresent, openFolderSecrets, type SecretReferences, secretFilePath } from './folder-secrets.ts';
 import { OPERATORS_FILE, type OperatorsFile } from './operators-file.ts';
-import { completeRestore, OLD_NODE_SECRETS } from './restore/replacing.ts';
+import { completeRestore, OLD_NODE_SECRETS_MARKER } from './restore/replacing.ts';
 
 /** Exists if the folder's accounts are in MySQL, and says how to connect. */
 export const MYSQL_STORE_FILE = 'mysql/store.json';
@@ -29,17 +34,18 @@ export interface DataFolder {
   readonly operatorsFile: string;
   /** The folder of the local Cassandra node. Unused with SQLite. */
   readonly cassandraFolder: string;
+  /** A `file:PATH` reference to each secret. These are not the secrets' values. */
   readonly secrets: SecretReferences;
   /** Lets another process open the folder. */
   unlock(): void;
 }
 
-/** The folder is unusable or locked by another box. */
+/** The box cannot start now, for example because another box has locked the folder. A later attempt may succeed. */
 export class DataFolderRefused extends Error {
   override readonly name = 'DataFolderRefused';
 }
 
-/** The folder cannot be used until the operator fixes it. A restart does not help. */
+/** The box cannot start until the operator fixes a folder or its data, so a service manager should not retry. */
 export class DataFolderInvalid extends DataFolderRefused {}
 
 export interface OpenedDataFolder extends DataFolder {
@@ -48,9 +54,9 @@ export interface OpenedDataFolder extends DataFolder {
 }
 
 /**
- * Locks the folder and creates missing secrets, unless stored data depends on them. Existing files are never
- * overwritten.
- * @throws DataFolderRefused, SecretUnavailable, and file system errors
+ * Locks the folder and creates missing secrets. Existing files are never overwritten.
+ * @throws SecretUnavailable if a secret is unusable, or if it is missing and stored data depends on it
+ * @throws DataFolderRefused, and file system errors
  */
 export async function openDataFolder(folder: string): Promise<OpenedDataFolder> {
   const secretsFolder = join(folder, 'secrets');
@@ -62,9 +68,10 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
     await makePrivate(secretsFolder);
     const existingDataPath = DATA_PATHS.map((name) => join(folder, name)).find(containsData);
     const { references: secrets, created } = await openFolderSecrets(secretsFolder, existingDataPath);
-    const isKeyringNew = created.some((path) => `file:${path}` === secrets.sealingKeyring);
+    // The keyring is created only in a folder without data, where missing secrets are normal and need no notice.
+    const isFirstStart = created.includes(secretFilePath(secrets.sealingKeyring));
     const notices = [
-      ...(isKeyringNew ? [] : created.map((path) => `${path} was missing, and a new one was created`)),
+      ...(isFirstStart ? [] : created.map((path) => `${path} was missing, and a new one was created`)),
       ...(existingDataPath === undefined ? [`${folder} has no database yet: starting without any accounts`] : []),
     ];
     return {
@@ -101,8 +108,10 @@ export async function makePrivate(folder: string): Promise<void> {
   const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
   if (isNew) chownFromRoot(folder, ownerOfFolder(dirname(folder)));
   const { uid, mode } = await stat(folder);
-  // Keep the mode of a root-owned, group-writable volume, because the service's user accesses it through the group.
-  const isGroupVolume = uid === 0 && (mode & 0o022) === 0o020;
+  const isGroupWritable = (mode & 0o020) !== 0;
+  const isWorldWritable = (mode & 0o002) !== 0;
+  // Keep the mode of a volume that root shares with a group, because the service's user accesses it through the group.
+  const isGroupVolume = uid === 0 && isGroupWritable && !isWorldWritable;
   if (uid !== process.geteuid?.() || isGroupVolume || (mode & 0o777) === 0o700) return;
   await chmod(folder, 0o700).catch((error: NodeJS.ErrnoException) => {
     // Ignore read-only mounts and file systems without Unix modes.
@@ -111,13 +120,15 @@ export async function makePrivate(folder: string): Promise<void> {
 }
 
 async function lockFolder(folder: string): Promise<() => void> {
-  const lockFile = join(folder, 'box.writer');
+  const lockName = join(folder, 'box');
+  // This is the file that `lockForWriting` creates and locks.
+  const lockFile = `${lockName}.writer`;
   // Check permissions first. SQLite gives the same message for every failure to open a file, and silently opens an
   // unwritable file as read-only.
   await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
   if (isPresent(lockFile)) await access(lockFile, constants.R_OK | constants.W_OK);
   try {
-    return lockForWriting(join(folder, 'box'));
+    return lockForWriting(lockName);
   } catch (cause) {
     if (cause instanceof LockHeld)
       throw new DataFolderRefused(`another box is running on the data folder ${folder}`, { cause });
@@ -127,13 +138,6 @@ async function lockFolder(folder: string): Promise<() => void> {
       { cause },
     );
   }
-}
-
-async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    () => false,
-  );
 }
 
 /** Writes the connection details that local operator commands use to reach the running box. */
@@ -156,7 +160,7 @@ export async function writeOperatorsFile(
 }
 
 /**
- * Ensures that the box's storage node has a shared secret with the token server.
+ * Creates a secret that the box's storage node shares with the token server, unless the node has one.
  * @param isOwn whether the node is the built-in storage service. After a restore, that service gets a new secret for
  * each of its past URLs (`addresses`), because the restored secrets may have been revoked.
  */
@@ -168,15 +172,21 @@ export async function ensureStorageNodeSecret(
   if (node === undefined) return;
   const secret = await readJsonSecret(secrets.tokenSigning, signingSecretSchema);
   const now = Date.now();
-  const restoreMarkerFile = join(dirname(secretsFolder), OLD_NODE_SECRETS);
-  const needsRenewal = isOwn && secret.nodeSecrets.kind === 'listed' && (await exists(restoreMarkerFile));
+  const restoreMarkerFile = join(dirname(secretsFolder), OLD_NODE_SECRETS_MARKER);
+  // Only `listed` secrets are stored per node. The other kinds are shared by all nodes or derived from one secret.
+  const hasPerNodeSecrets = secret.nodeSecrets.kind === 'listed';
+  const needsRenewal = isOwn && hasPerNodeSecrets && existsSync(restoreMarkerFile);
   const updatedSecret = needsRenewal
-    ? [...new Set([...addresses, node])].reduce(
-        (renewed, nodeUrl) => withNewNodeSecret(renewed, { node: nodeUrl, now, from: now, others: 'dropped' }),
-        secret,
-      )
+    ? withReplacedNodeSecrets(secret, new Set([...addresses, node]), now)
     : withNodeSecret(secret, { node, now });
   if (updatedSecret !== secret)
-    await writeSecretFile(secrets.tokenSigning.slice('file:'.length), JSON.stringify(updatedSecret), { replace: true });
+    await writeSecretFile(secretFilePath(secrets.tokenSigning), JSON.stringify(updatedSecret), { replace: true });
   if (needsRenewal) await rm(restoreMarkerFile);
+}
+
+/** Gives each node a new secret that is valid at once, and deletes the node's older secrets. */
+function withReplacedNodeSecrets(secret: SigningSecret, nodes: ReadonlySet<string>, now: number): SigningSecret {
+  let updated = secret;
+  for (const node of nodes) updated = withNewNodeSecret(updated, { node, now, from: now, others: 'dropped' });
+  return updated;
 }

@@ -40,7 +40,7 @@ import { assertWritable, findServiceOwner, isReadOnly, makeFolder, type Owner, s
  * The name of a marker file. It signals to the next start that the storage service's secret came from a backup and must
  * be replaced, because the secret may have been revoked since.
  */
-export const OLD_NODE_SECRETS = 'old-node-secrets';
+export const OLD_NODE_SECRETS_MARKER = 'old-node-secrets';
 const STAGING_FOLDER_PATTERN = /^restore\.\d+$/;
 const READY_FOLDER = 'restore.ready';
 const REPLACED_FOLDER = 'replaced';

@@ -12,7 +12,7 @@ import { isPresent } from '../../box/folder-secrets.ts';
 import { LOCAL_STORAGE_FILE } from '../../box/node-secrets/local-storage.ts';
 import { OPERATORS_FILE } from '../../box/operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
-import { OLD_NODE_SECRETS } from '../../box/restore/replacing.ts';
+import { OLD_NODE_SECRETS_MARKER } from '../../box/restore/replacing.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
 import { isCorruptionError } from '../../storage/sqlite-errors.ts';
 import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
@@ -32,7 +32,7 @@ const KNOWN_NAMES = [
   ADMIN_TOKEN_FILE,
   LOCAL_STORAGE_FILE,
   SIGN_UP_FILE,
-  OLD_NODE_SECRETS,
+  OLD_NODE_SECRETS_MARKER,
   'logs',
   'ring',
   'mysql',

@@ -11,7 +11,7 @@ import type * as z from 'zod';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
 import { RECORDS_FILE } from '../../box/restore/layout.ts';
 import { isReadOnly } from '../../box/restore/ownership.ts';
-import { OLD_NODE_SECRETS, unstage } from '../../box/restore/replacing.ts';
+import { OLD_NODE_SECRETS_MARKER, unstage } from '../../box/restore/replacing.ts';
 import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { decodeText } from '../../platform/user-json.ts';
@@ -137,7 +137,7 @@ async function markOldNodeSecrets(
   staging: string,
   { nodeSecrets }: z.infer<typeof signingSecretSchema>,
 ): Promise<readonly string[]> {
-  await writeFile(join(staging, OLD_NODE_SECRETS), '', { mode: 0o600 });
+  await writeFile(join(staging, OLD_NODE_SECRETS_MARKER), '', { mode: 0o600 });
   const nodes = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
   // A records database means that one of the nodes is the built-in storage service.
   return nodes.length > (existsSync(join(staging, RECORDS_FILE)) ? 1 : 0) ? nodes : [];
