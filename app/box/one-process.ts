@@ -19,7 +19,9 @@ import type { Role } from './roles.ts';
 export function createRoleRunner({ plan, output, collectMetrics, admin }: RunnerContext): RoleRunner {
   let tokenserver: HttpService | undefined;
   let syncstorage: HttpService | undefined;
-  const sharingOf = (log: Log): PortSharing => ({
+  // The main port also passes requests to these services; `app.routing` is Fastify's request listener. The plan starts
+  // the webhead last, so both variables are set by then if the services run.
+  const mainPortSharing = (log: Log): PortSharing => ({
     tokenserver: tokenserver?.app.routing,
     syncstorage: syncstorage?.app.routing,
     admin: admin?.listener,
@@ -41,11 +43,12 @@ export function createRoleRunner({ plan, output, collectMetrics, admin }: Runner
       tokenserver = await startTokenserver(context, admin?.onNotAllowed);
       return tokenserver;
     },
-    webhead: (context) => startWebheadWithStretcher(context, sharingOf(context.log)),
+    webhead: (context) => startWebheadWithStretcher(context, mainPortSharing(context.log)),
   };
   return {
     start: async ({ name, settings }) => {
       const log = output.createLog(name);
+      // The service finds its Prometheus reporter through its logger, so this must precede its start.
       if (collectMetrics !== undefined) enableRequestReports(log, { service: name, send: collectMetrics });
       const service = await starters[name]({ log, environment: settings });
       const stopMetrics = logMetrics(log);
@@ -58,10 +61,14 @@ export function createRoleRunner({ plan, output, collectMetrics, admin }: Runner
         },
       };
     },
-    sharing: () => sharingOf(output.log),
+    sharing: () => mainPortSharing(output.log),
   };
 }
 
+/**
+ * Starts the webhead with a stretcher (its password hasher) in this process. With separate processes, the webhead's
+ * primary process starts the stretcher and logs `listening`, so this function does both in its place.
+ */
 async function startWebheadWithStretcher(context: ServiceContext, sharing: PortSharing): Promise<RunningService> {
   const { startWebhead } = await import('../services/webhead/start.ts');
   const { createLocalStretcher } = await import('../services/webhead/stretcher/local.ts');

@@ -1,4 +1,7 @@
-/** What a box (the single-host deployment) prints once it serves: a summary on a terminal, and lines to parse elsewhere. */
+/**
+ * What a box (the single-host deployment) prints once it is ready. A terminal gets a summary for the operator. A pipe
+ * or file gets lines that scripts can parse.
+ */
 
 import { join, resolve } from 'node:path';
 import { isLoopbackUrl } from '../platform/addresses.ts';
@@ -54,6 +57,7 @@ function summary(plan: BoxPlan, result: StartResult): readonly string[] {
     Logs: logsFolder() ?? join(config.BOX_DATA_FOLDER, BOX_LOGS_FOLDER),
     Email: plan.mailUrl,
     Trust: authorityFile && `${authorityFile} ${IMPORT_HINT}`,
+    // With external accounts, the status server serves this page.
     Devices: `${plan.publicUrl}/connect_another_device`,
     Admin: admin && describeAdmin(admin),
     // The admin page replaces these commands.
@@ -67,16 +71,19 @@ function describeAdmin({ url, setupLink }: NonNullable<StartResult['admin']>): s
   return setupLink === undefined ? url : `${setupLink.url} (shows the admin token once, within an hour)`;
 }
 
-/** @returns undefined if users need only the page for their devices */
+/**
+ * Suggests the command that gets the first user started.
+ * @returns undefined if no command is needed, because users can follow the page in the `Devices` row on their own
+ */
 function nextCommand({ publicUrl, externalAccounts }: BoxPlan, { config, startedBy }: StartResult): string | undefined {
   const folder = config.BOX_DATA_FOLDER;
   const program = startedBy.startsWith('npm ') || process.env['npm_command'] ? 'npx picl-idp' : 'picl-idp';
-  const data = folder === resolve('data') ? '' : ` --data ${shellWord(folder)}`;
+  const dataOption = folder === resolve('data') ? '' : ` --data ${shellWord(folder)}`;
   if (externalAccounts !== undefined)
-    return signUpPolicyOf(config) === 'open' ? undefined : `${program} users allow UID${data}`;
+    return signUpPolicyOf(config) === 'open' ? undefined : `${program} users allow UID${dataOption}`;
   const needsInvitation = config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined;
-  if (needsInvitation || config.BOX_MAIL === false) return `${program} accounts invite you@example.org${data}`;
-  return isLoopbackUrl(publicUrl) ? `${program} firefox${data}` : undefined;
+  if (needsInvitation || config.BOX_MAIL === false) return `${program} accounts invite you@example.org${dataOption}`;
+  return isLoopbackUrl(publicUrl) ? `${program} firefox${dataOption}` : undefined;
 }
 
 function shellWord(text: string): string {
