@@ -61,11 +61,17 @@ export function recordedSchema(stacks: readonly AssembledStack[], { schema }: De
   return schema?.store === store ? schema : { store, applied: 0, required: 0 };
 }
 
+export interface ObservedSchema {
+  readonly schema: SchemaState;
+  /** If false, `schema` is only the last known state. */
+  readonly isReachable: boolean;
+}
+
 /** Asks the store. An outage must block neither a fix nor a rollback, so the record is the fallback. */
 export async function observeSchema(
   { environment, services, reporter }: Context,
   recorded: SchemaState,
-): Promise<{ readonly schema: SchemaState; readonly isReachable: boolean }> {
+): Promise<ObservedSchema> {
   if (recorded.store === 'sqlite') return { schema: recorded, isReachable: false };
   try {
     return { schema: await services.readSchema(environment, recorded.store), isReachable: true };

@@ -45,8 +45,12 @@ export function fingerprintOf(stacks: readonly AssembledStack[]): string {
   return hashOf(releaseStacks.map((stack) => hashOf(asReturnedByAws(stack).template)).sort());
 }
 
-/** @param states the schemas that the deployed release is using. */
-export function archiveDeployed(
+/**
+ * Describes the deployed release as an archive, without storing it. Templates do not show a release's commit or
+ * migrations, so these are copied from one of `knownReleases` that has the same templates or images.
+ * @param states the schemas that the deployed release is using.
+ */
+export function archiveOfDeployed(
   stacks: readonly AssembledStack[],
   knownReleases: readonly (Archive | undefined)[],
   states: readonly SchemaState[],

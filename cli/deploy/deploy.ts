@@ -59,9 +59,11 @@ function isBeingRolledBack({ options }: Context, { record }: AccountState, { sta
 
 /** @throws DeployRefused if the plan cannot run. */
 async function presentPlan(context: Context, survey: Survey): Promise<void> {
-  const { input, steps, comparison, deployed, failed, regression } = survey;
+  const { planInput, steps, comparison, deployed, failed, downgrade } = survey;
   const { dns, mail } = await findManualTasks(context, survey);
-  const interruptions = input.isFirstDeploy ? [] : findInterruptions(input, { hasNewImages: input.buildsImages });
+  const interruptions = planInput.isFirstDeploy
+    ? []
+    : findInterruptions(planInput, { hasNewImages: planInput.buildsImages });
   const isIrreversible = context.options.allowIrreversible && rollbackObstacles(survey).length > 0;
   const later = stepsOfKind(steps, 'follow-up', 'restart');
   const hasCheckStep = stepsOfKind(steps, 'doctor').length > 0;
@@ -72,18 +74,18 @@ async function presentPlan(context: Context, survey: Survey): Promise<void> {
     warnings: [
       ...survey.warnings,
       ...ignoredTagWarnings(),
-      ...(regression ? [`These sources may be older than the deployed release: ${regression.reason}.`] : []),
+      ...(downgrade ? [`These sources may be older than the deployed release: ${downgrade.reason}.`] : []),
       ...account.warnings,
       ...comparison.changes.losses.flatMap(({ resource, fate, lost }) => (lost ? `${resource} ${fate}.` : [])),
       ...interruptions.map(({ what, effect }) => `${what} ${effect}`),
-      ...updatedSecrets(input).map(({ what }) => what),
+      ...updatedSecrets(planInput).map(({ what }) => what),
       ...(isIrreversible ? ['This release cannot be rolled back.'] : []),
       ...failed.map(({ name, status }) => `${name} is ${status}, so it is deleted first, unless it may hold data.`),
       ...deployed.flatMap(({ name, status }) => (isInProgress(status) ? `${name} is ${status}.` : [])),
     ],
     steps: steps.filter((step) => !later.includes(step)).map(printedStep),
   });
-  const dnsObjections = input.isFirstDeploy ? dns.map((task) => `no certificate can be issued yet: ${task}`) : [];
+  const dnsObjections = planInput.isFirstDeploy ? dns.map((task) => `no certificate can be issued yet: ${task}`) : [];
   refuseIfAny([
     ...dnsObjections,
     ...account.objections,

@@ -53,9 +53,9 @@ export function findTimingObjections(
 }
 
 /** Why the release could not be rolled back once it is deployed. */
-export function rollbackObstacles({ from, sources, schema, syncSchema }: Survey): readonly string[] {
-  if (from === undefined) return [];
-  return planRollback(sources.stacks, from, afterMigrations(schema), afterMigrations(syncSchema)).obstacles;
+export function rollbackObstacles({ rollbackTarget, sources, schema, syncSchema }: Survey): readonly string[] {
+  if (rollbackTarget === undefined) return [];
+  return planRollback(sources.stacks, rollbackTarget, afterMigrations(schema), afterMigrations(syncSchema)).obstacles;
 }
 
 function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions): string | undefined {
@@ -77,17 +77,17 @@ function schemaObjection({ schema, syncSchema, deployed, sources }: Survey): str
   return `the ${store} schema needs a release with version ${required}, and these sources have ${SCHEMA_OF_SOURCES[store]}. Deploy newer sources`;
 }
 
-function manualObjection({ steps, input }: Survey): string | undefined {
+function manualObjection({ steps, planInput }: Survey): string | undefined {
   const isInRemovedRegion = ({ region, layer }: AssembledStack) =>
-    layer !== 'monitoring' && !namedRegions(input.after).includes(region);
+    layer !== 'monitoring' && !namedRegions(planInput.after).includes(region);
   const manual = steps.filter(
     ({ action }) => action.kind === 'manual' || (action.kind === 'delete' && action.stacks.some(isInRemovedRegion)),
   );
   if (manual.length === 0) return undefined;
   const titles = manual.map(({ title }) => title).join('; ');
   // After a bake in another account, this command can do the rest.
-  const isOnlyBake = manual.length === 1 && input.bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
-  const script = [...scriptLines(isOnlyBake ? manual : steps), `npx picl-idp deploy ${input.name}`];
+  const isOnlyBake = manual.length === 1 && planInput.bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
+  const script = [...scriptLines(isOnlyBake ? manual : steps), `npx picl-idp deploy ${planInput.name}`];
   return message(`this change has steps that are left to an operator (${titles}). Run these in order:`, script);
 }
 
@@ -107,9 +107,9 @@ function boundaryObjection({ setup: { unboundedStacks } }: Survey): string | und
   return `the deploy policy requires the permissions boundary, which the roles of ${unboundedStacks.join(', ')} lack. Set security.permissionsBoundary, or see "Turn the boundary off" in docs/aws/access-control.md`;
 }
 
-function olderObjection({ regression }: Survey): string | undefined {
-  if (regression?.verdict !== 'older') return undefined;
-  return `it would go back to an older release: ${regression.reason}. Update the checkout, or pass --allow-older`;
+function olderObjection({ downgrade }: Survey): string | undefined {
+  if (downgrade?.verdict !== 'older') return undefined;
+  return `it would go back to an older release: ${downgrade.reason}. Update the checkout, or pass --allow-older`;
 }
 
 function rejectedObjection({ record, sources }: Survey): string | undefined {
@@ -118,12 +118,12 @@ function rejectedObjection({ record, sources }: Survey): string | undefined {
   return `this release was rolled back, because ${rejected.cause}. Deploy a fix, or pass --retry`;
 }
 
-function restartObjection({ steps, input }: Survey): string | undefined {
+function restartObjection({ steps, planInput }: Survey): string | undefined {
   const restarts = stepsOfKind(steps, 'restart');
   if (restarts.length === 0) return undefined;
-  if (input.bakes.some(({ kinds }) => kinds.includes('ring')))
+  if (planInput.bakes.some(({ kinds }) => kinds.includes('ring')))
     return 'this checkout does not record the images of the running Cassandra nodes. See "The record of a bake" in docs/aws/deploy-from-ci.md';
-  const script = [`npx picl-idp deploy ${input.name} --defer-restarts`, ...scriptLines(restarts)];
+  const script = [`npx picl-idp deploy ${planInput.name} --defer-restarts`, ...scriptLines(restarts)];
   return message(
     'this change needs a restart of Cassandra nodes, which is left to an operator. Run these in order:',
     script,

@@ -45,20 +45,20 @@ export async function findManualTasks(
 
 /** Runs each check at one of two stages: before the confirmation if it can, and otherwise after the setup. */
 export async function checkAccount(context: Context, survey: Survey, stage: 'plan' | 'setup'): Promise<AccountVerdict> {
-  const { input, deployed, failed } = survey;
+  const { planInput, deployed, failed } = survey;
   const { skipCheck = [] } = context.options;
   const later = [...CHECKS_AFTER_SETUP, ...(failed.length > 0 ? CHECKS_AFTER_CLEANUP : [])];
   const stageOf = (name: CheckName) => (later.includes(name) ? 'setup' : 'plan');
   // `findManualTasks` checks the delegation.
   const skipped = [...skipCheck, 'delegation'];
   const names = ACCOUNT_CHECK_NAMES.filter((name) => stageOf(name) === stage && !skipped.includes(name));
-  const createsStacks = input.changed.some(({ name }) => !deployed.some((stack) => stack.name === name));
+  const createsStacks = planInput.changed.some(({ name }) => !deployed.some((stack) => stack.name === name));
   const faults: string[] = [];
   const warnings: string[] = [];
   for (const name of names) {
     for (const finding of await run(context, survey, PREREQUISITE_CHECKS[name], { fix: stage === 'setup' })) {
       // No check may block a fix for a running environment, unless the deploy would overwrite another project's stack.
-      const isBlocking = createsStacks && (input.isFirstDeploy || isForeignStack(finding));
+      const isBlocking = createsStacks && (planInput.isFirstDeploy || isForeignStack(finding));
       if (finding.verdict === 'fault' && isBlocking) faults.push(`[${name}] ${describe(finding)}`);
       else if (finding.verdict !== 'ok') warnings.push(describe(finding));
     }

@@ -64,7 +64,7 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
       });
     }
   } catch (error) {
-    if (!(error instanceof BadRelease) || survey.from === undefined) throw error;
+    if (!(error instanceof BadRelease) || survey.rollbackTarget === undefined) throw error;
     const cause = explain(error);
     reporter.log(`rolling back, because ${cause}`);
     return rollBack(context, cause).then(
@@ -81,9 +81,9 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
 }
 
 async function startRollout(context: Context, survey: Survey): Promise<Rollout> {
-  const { record, sources, input, steps, from, deployed, schema, syncSchema } = survey;
+  const { record, sources, planInput, steps, rollbackTarget, deployed, schema, syncSchema } = survey;
   const baseline: Record<string, Health> = {};
-  for (const region of input.isFirstDeploy ? [] : servingRegionsIn(deployed)) {
+  for (const region of planInput.isFirstDeploy ? [] : servingRegionsIn(deployed)) {
     const isVerified = steps.some(({ action }) => action.kind === 'verify' && action.region === region);
     const health = isVerified && isChecked(context, region) ? await findBaseline(context, survey, region) : undefined;
     if (health !== undefined) baseline[region] = health;
@@ -91,26 +91,26 @@ async function startRollout(context: Context, survey: Survey): Promise<Rollout> 
   const rollout: Rollout = {
     release: fingerprintOf(sources.stacks),
     sources: versionOf(sources),
-    images: serviceImagesOf([...(from?.stacks ?? []), ...deployed, ...sources.stacks]),
-    from,
+    images: serviceImagesOf([...(rollbackTarget?.stacks ?? []), ...deployed, ...sources.stacks]),
+    from: rollbackTarget,
     baseline,
-    newStores: input.newStores,
+    newStores: planInput.newStores,
     notes: [...new Set([...(record.value.rollout?.notes ?? []), ...followUpNotes(steps)])],
   };
-  const syncNode = input.needsSyncInit ? undefined : syncNodeIn(sources.stacks);
+  const syncNode = planInput.needsSyncInit ? undefined : syncNodeIn(sources.stacks);
   await record.update({ rollout, schema, syncSchema, syncNode, rejected: undefined, stackId: dataStackId(deployed) });
   return rollout;
 }
 
 /** A region that an unfinished deploy has already changed is compared with its health before that deploy. */
 async function findBaseline(context: Context, survey: Survey, region: string): Promise<Health | undefined> {
-  const { record, sources, input, deployed } = survey;
+  const { record, sources, planInput, deployed } = survey;
   const { baseline, from, release } = record.value.rollout ?? rolloutWithoutRelease();
   const earlier = baseline[region];
   const inRegion = (stacks: readonly AssembledStack[]) =>
     fingerprintOf(stacks.filter((stack) => stack.region === region));
   const isUntouched = from !== undefined && inRegion(from.stacks) === inRegion(deployed);
-  if (earlier === undefined || isUntouched) return input.changed.length > 0 ? readHealth(context, region) : undefined;
+  if (earlier === undefined || isUntouched) return planInput.changed.length > 0 ? readHealth(context, region) : undefined;
   if (release === fingerprintOf(sources.stacks)) return earlier;
   // These sources are a fix. Alarms that the unfinished release has set off take minutes to clear.
   const health = await readHealth(context, region);
@@ -122,16 +122,17 @@ async function findBaseline(context: Context, survey: Survey, region: string): P
 /** @param isHealthy if false, the next run repeats the smoke tests instead of reporting that all is done. */
 async function finishRollout(
   { environment }: Context,
-  { record, sources, from }: Survey,
+  { record, sources, rollbackTarget }: Survey,
   isHealthy: boolean,
 ): Promise<void> {
   const { schema, stacks, acceptedChanges } = sources;
   const { current, previous, stackId } = record.value;
   const release = fingerprintOf(stacks);
+  const newestFirst = [rollbackTarget, current, previous];
   await record.update({
     stackId: stackId ?? dataStackId((await findStacks(environment.name, servingRegionsIn(stacks))).stacks),
     current: { ...versionOf(sources), schema, stacks },
-    previous: [from, current, previous].find((archive) => archive && fingerprintOf(archive.stacks) !== release),
+    previous: newestFirst.find((archive) => archive && fingerprintOf(archive.stacks) !== release),
     rollout: isHealthy ? undefined : rolloutWithoutRelease(),
     // A migration is recorded before it runs. A box that serves shows which ones really have.
     ...(isHealthy && 'oneMachine' in environment.shape
@@ -143,9 +144,9 @@ async function finishRollout(
 
 async function runAction(context: Context, survey: Survey, action: Action): Promise<void> {
   const { options, reporter, services } = context;
-  const { record, sources, schema, syncSchema, input } = survey;
+  const { record, sources, schema, syncSchema, planInput } = survey;
   const migrated = afterMigrations(schema);
-  const bootTimeoutMs = input.isFirstDeploy ? BOOT_TIMEOUT_MS : 0;
+  const bootTimeoutMs = planInput.isFirstDeploy ? BOOT_TIMEOUT_MS : 0;
   switch (action.kind) {
     case 'deploy':
       // A box migrates as soon as its new instance starts.

@@ -45,18 +45,14 @@ export function describeVersion({ version, commit, hasUncommittedChanges }: Sour
 }
 
 /** `older` if the sources lack something that is deployed, and `unknown` if git cannot tell. */
-export interface Regression {
+export interface Downgrade {
   readonly verdict: 'older' | 'unknown';
   readonly reason: string;
 }
 
 /** @returns undefined if the checkout has all that is known to be deployed. */
-export function findRegression(
-  deployed: SourceVersion,
-  sources: SourceVersion,
-  folder: string,
-): Regression | undefined {
-  const older = (reason: string): Regression => ({ verdict: 'older', reason });
+export function findDowngrade(deployed: SourceVersion, sources: SourceVersion, folder: string): Downgrade | undefined {
+  const older = (reason: string): Downgrade => ({ verdict: 'older', reason });
   if (isLowerVersion(sources.version, deployed.version))
     return older(`version ${deployed.version} is deployed, and these sources have ${sources.version}`);
   const { commit } = deployed;

@@ -1,4 +1,4 @@
-/** Compares the account with the sources, and gives the planner its input. It changes nothing. */
+/** Compares the account with the sources, and plans the deploy from the differences. It changes nothing. */
 
 import type { Environment } from '../../regions/schema.ts';
 import { type AccountSetup, readAccountSetup } from '../account-setup/setup.ts';
@@ -7,58 +7,106 @@ import { openSecretStore } from '../aws/secrets/secret-store.ts';
 import { parseAccepted } from '../guard/accepted.ts';
 import { type Comparison, compareStacks } from '../guard/compare.ts';
 import { asSnapshot } from '../guard/snapshot.ts';
-import { planDeploy, servingRegionsIn } from '../plan/plan.ts';
+import { planDeploy } from '../plan/plan.ts';
 import { releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { followUp, type PlanInput, type Step } from '../plan/step.ts';
-import { storesIn } from '../plan/store-steps.ts';
 import { refusalsIn } from '../review/refused.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { deployPolicyFile } from '../topology/stores.ts';
-import { type AccountState, observeSchema, recordedSchema } from './account-state.ts';
-import { archiveDeployed, fingerprintOf, inferSchemaVersion } from './archive.ts';
-import { type Context, DeployRefused } from './context.ts';
+import type { AccountState } from './account-state.ts';
+import { archiveOfDeployed, fingerprintOf } from './archive.ts';
+import type { Context } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
 import { requireTags } from './environment-stacks.ts';
 import { type Archive, haveSameImages } from './record.ts';
-import { isMigrated, pendingMigrations, type SchemaState } from './schema.ts';
-import { findRegression, type Regression } from './source-version.ts';
+import type { SchemaState } from './schema.ts';
+import { type Downgrade, findDowngrade, type SourceVersion } from './source-version.ts';
 import type { Sources } from './sources.ts';
-import { surveySync } from './sync-state.ts';
+import { type StoreSurvey, surveyStore } from './store-state.ts';
+import { type SyncSurvey, surveySync } from './sync-state.ts';
 
 export interface Survey extends AccountState {
   readonly sources: Sources;
+  /** The state of the account's IAM policies and CDK bootstrap. */
   readonly setup: AccountSetup;
+  /** What the new templates would delete or replace, and which of their changes AWS would reject. */
   readonly comparison: Comparison;
+  /** The schema of the accounts store, before any migration. */
   readonly schema: SchemaState;
   readonly syncSchema: SchemaState;
-  /** The release that a rollback would restore. */
-  readonly from: Archive | undefined;
-  /** Set if this deploy may go back to older sources. */
-  readonly regression: Regression | undefined;
-  readonly input: PlanInput;
+  /** The release that a rollback would restore. Undefined unless a running release is being replaced. */
+  readonly rollbackTarget: Archive | undefined;
+  /** Set if the sources are, or may be, older than the deployed ones. */
+  readonly downgrade: Downgrade | undefined;
+  readonly planInput: PlanInput;
   readonly steps: readonly Step[];
 }
 
-type StoreSurvey = Pick<Survey, 'schema'> &
-  Pick<PlanInput, 'isFirstDeploy' | 'newStores' | 'migrations'> & { readonly defersPrivileges?: boolean };
-
 export async function surveyAccount(context: Context, state: AccountState, sources: Sources): Promise<Survey> {
-  const { name, account, images } = context.environment;
-  const { deployed } = state;
-  const { current, previous, rollout, logSetup } = state.record.value;
   const { stacks, pipelineStacks, allStacks } = sources;
   requireTags(state, stacks);
   const setup = await readAccountSetup([...stacks, ...pipelineStacks], allStacks);
   const comparison = await compareWithDeployed(state, sources);
-  const { schema, defersPrivileges, ...storeNeeds } = await surveyStore(context, state, sources);
-  const { syncSchema, ...syncNeeds } = await surveySync(context, state, stacks);
-  const releases = releasesInWorkingTree('.');
+  const store = await surveyStore(context, state, stacks);
+  const sync = await surveySync(context, state, stacks);
+  const planInput = await buildPlanInput(context.environment, state, sources, { setup, comparison, store, sync });
+  const rollbackTarget = findRollbackTarget(state, sources, store, sync);
+
+  const steps = [...planDeploy(planInput)];
+  if (store.defersPrivileges) {
+    const advice = `run npx picl-idp cluster migrate ${planInput.name} once MySQL is up`;
+    steps.push(followUp('apply the MySQL privileges', advice));
+  }
+
+  const deployedSources = newestDeployedSources(state);
+  const changesStacks = planInput.changed.length > 0;
+  const downgrade = deployedSources && changesStacks ? findDowngrade(deployedSources, sources, '.') : undefined;
+  return {
+    ...state,
+    sources,
+    setup,
+    comparison,
+    schema: store.schema,
+    syncSchema: sync.syncSchema,
+    rollbackTarget,
+    downgrade,
+    planInput,
+    steps,
+  };
+}
+
+interface Findings extends Pick<Survey, 'setup' | 'comparison'> {
+  readonly store: StoreSurvey;
+  readonly sync: SyncSurvey;
+}
+
+async function buildPlanInput(
+  environment: Environment,
+  { deployed, record }: AccountState,
+  sources: Sources,
+  { setup, comparison, store, sync }: Findings,
+): Promise<PlanInput> {
+  const { name, account } = environment;
+  const { current, rollout, logSetup } = record.value;
+  const { stacks, allStacks } = sources;
+  const { isFirstDeploy } = store;
+  const hasUnfinishedRollout = rollout !== undefined;
+  // With `images: 'built'`, CloudFormation builds the AMIs during the deploy. Otherwise they are baked beforehand.
+  const stacksBuildImages = environment.images === 'built';
+  // The planner uses this to look up the Cassandra version in each AMI, so that it can recognize an upgrade.
+  const releaseLookup = releasesInWorkingTree('.');
+
   const changed = stacks.filter(
-    (stack) => !isDeployed(stack, deployed) || readsStaleOutputs(stack.name, deployed, rollout !== undefined),
+    (stack) => !isDeployed(stack, deployed) || readsStaleOutputs(stack.name, deployed, hasUnfinishedRollout),
   );
-  const input: PlanInput = {
-    ...storeNeeds,
-    ...syncNeeds,
+  // Replicas of secrets count only if they may be new, because an old replication problem must not block a release.
+  const checkReplicas = hasUnfinishedRollout || changed.some(({ layer }) => layer === 'secrets');
+  // This is false if the CDK CLI has deployed the running release, which then has had no smoke test.
+  const runsRecordedRelease = fingerprintOf(current?.stacks ?? []) === fingerprintOf(deployed);
+  // On a first deploy, the OpenSearch domain may be new and empty, whatever the record says.
+  const appliedLogSetup = isFirstDeploy ? undefined : logSetup;
+
+  return {
     name,
     before: deployed.map(comparable),
     after: stacks.map(comparable),
@@ -66,99 +114,81 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
     refusals: refusalsIn(name, comparison),
     setup: { ...setup, policyFile: deployPolicyFile(account, allStacks) },
     bakes: sources.bakes,
-    buildsImages: images === 'built' && !storeNeeds.isFirstDeploy && !haveSameImages(deployed, stacks),
-    isUnverified: rollout !== undefined || fingerprintOf(current?.stacks ?? []) !== fingerprintOf(deployed),
-    needsKeys: await lacksSecretValues(
-      context.environment,
-      rollout !== undefined || changed.some(({ layer }) => layer === 'secrets'),
-    ),
-    needsLogsInit: sources.logSetup?.hash !== (storeNeeds.isFirstDeploy ? undefined : logSetup?.hash),
+    buildsImages: stacksBuildImages && !isFirstDeploy && !haveSameImages(deployed, stacks),
+    isFirstDeploy,
+    isUnverified: hasUnfinishedRollout || !runsRecordedRelease,
+    needsKeys: await needsKeysInit(environment, { checkReplicas }),
+    needsLogsInit: sources.logSetup?.hash !== appliedLogSetup?.hash,
+    newStores: store.newStores,
+    migrations: store.migrations,
+    needsSyncInit: sync.needsSyncInit,
+    needsSyncMigration: sync.needsSyncMigration,
     releases: {
-      before: images === 'built' && current?.commit ? releasesAt(current.commit, '.') : releases,
-      after: releases,
+      // The repository has no record of an AMI that a stack has built, so the deployed commit has to describe it.
+      before: stacksBuildImages && current?.commit ? releasesAt(current.commit, '.') : releaseLookup,
+      after: releaseLookup,
     },
     base: current?.commit,
   };
-  const replacesRelease = !input.isFirstDeploy && fingerprintOf(deployed) !== fingerprintOf(stacks);
-  const knownReleases = [current, previous, { schema: sources.schema, stacks }];
-  const from =
-    rollout?.from ?? (replacesRelease ? archiveDeployed(deployed, knownReleases, [schema, syncSchema]) : undefined);
-  const reminder = followUp('apply the MySQL privileges', `run npx picl-idp cluster migrate ${name} once MySQL is up`);
-  const steps = [...planDeploy(input), ...(defersPrivileges ? [reminder] : [])];
-  const newest = (rollout?.rollbackCause === undefined && rollout?.sources) || current;
-  const regression = newest && changed.length > 0 ? findRegression(newest, sources, '.') : undefined;
-  return { ...state, sources, setup, comparison, schema, syncSchema, from, regression, input, steps };
 }
 
+function findRollbackTarget(
+  { deployed, record }: AccountState,
+  sources: Sources,
+  store: StoreSurvey,
+  sync: SyncSurvey,
+): Archive | undefined {
+  const { current, previous, rollout } = record.value;
+  // An unfinished rollout keeps its target, because the deployed stacks may be a mix of two releases by now.
+  if (rollout?.from !== undefined) return rollout.from;
+  const replacesRelease = !store.isFirstDeploy && fingerprintOf(deployed) !== fingerprintOf(sources.stacks);
+  if (!replacesRelease) return undefined;
+  const releaseOfSources: Archive = { schema: sources.schema, stacks: sources.stacks };
+  return archiveOfDeployed(deployed, [current, previous, releaseOfSources], [store.schema, sync.syncSchema]);
+}
+
+/** An unfinished rollout has deployed its sources at least in part, so they count unless it is being rolled back. */
+function newestDeployedSources({ record }: AccountState): SourceVersion | undefined {
+  const { current, rollout } = record.value;
+  if (rollout?.sources !== undefined && rollout.rollbackCause === undefined) return rollout.sources;
+  return current;
+}
+
+/** Runs the comparison of `npm run guard`, against the deployed templates instead of those of a base commit. */
+async function compareWithDeployed({ deployed, record }: AccountState, sources: Sources): Promise<Comparison> {
+  const before = [...deployed];
+  for (const { name, region } of sources.pipelineStacks) {
+    const pipelines = await readStacks(region, (candidate) => candidate === name);
+    before.push(...pipelines.filter(({ status }) => !isUnusable(status)));
+  }
+  // Only the lines added to `regions/accepted-changes.txt` since the last deploy accept a change. If the record has no
+  // copy of that file, it is compared with itself, so that no line counts.
+  const acceptedAtLastDeploy = record.value.acceptedChanges ?? sources.acceptedChanges;
+  const { resources } = parseAccepted(acceptedAtLastDeploy, sources.acceptedChanges);
+  const stackSets = {
+    before: before.map(comparable),
+    after: [...sources.stacks, ...sources.pipelineStacks].map(comparable),
+    operatorSettings: { before: record.value.logSetup?.settings, after: sources.logSetup?.settings ?? {} },
+  };
+  // The file's `never-deployed` lines are ignored, because the account itself shows what is deployed.
+  return compareStacks(stackSets, { resources, neverDeployed: [] });
+}
+
+/** Removes the differences that do not matter: content hashes, and characters that CloudFormation does not return. */
 function comparable(stack: AssembledStack): AssembledStack {
   return asSnapshot(asReturnedByAws(stack));
 }
 
-/** Runs the guard's comparison, with the deployed templates as its base. */
-async function compareWithDeployed({ deployed, record }: AccountState, sources: Sources): Promise<Comparison> {
-  const before = [...deployed];
-  for (const { name, region } of sources.pipelineStacks)
-    before.push(
-      ...(await readStacks(region, (candidate) => candidate === name)).filter(({ status }) => !isUnusable(status)),
-    );
-  const { acceptedChanges = sources.acceptedChanges, logSetup } = record.value;
-  // Without a record, old lines cannot be told from new ones, so none counts. The account shows what was deployed, so
-  // `never-deployed` never counts.
-  const { resources } = parseAccepted(acceptedChanges, sources.acceptedChanges);
-  const stackSets = {
-    before: before.map(comparable),
-    after: [...sources.stacks, ...sources.pipelineStacks].map(comparable),
-    operatorSettings: { before: logSetup?.settings, after: sources.logSetup?.settings ?? {} },
-  };
-  return compareStacks(stackSets, { resources, neverDeployed: [] });
-}
-
-async function surveyStore(
-  context: Context,
-  { deployed, record }: AccountState,
-  { stacks }: Sources,
-): Promise<StoreSurvey> {
-  const stores = storesIn(stacks);
-  const firstDeploy = {
-    isFirstDeploy: true,
-    newStores: stores,
-    migrations: undefined,
-    schema: recordedSchema(stacks, record.value),
-  };
-  if (servingRegionsIn(deployed).length === 0) return firstDeploy;
-  const recorded = recordedSchema(deployed, record.value);
-  const unfinished = record.value.rollout?.newStores ?? [];
-  const newStores = stores.filter((store) => unfinished.includes(store) || !storesIn(deployed).includes(store));
-  const existingStacks = stacks.filter(({ name }) => deployed.some((stack) => stack.name === name));
-  const hasNewImages = !haveSameImages(deployed, existingStacks);
-  const isUninitialized = newStores.some((store) => store === recorded.store);
-  if (isUninitialized && fingerprintOf(deployed) === fingerprintOf(existingStacks)) return firstDeploy;
-  const update = { isFirstDeploy: false, newStores, migrations: undefined };
-  if (recorded.store === 'sqlite' || (isMigrated(recorded) && !hasNewImages && !isUninitialized))
-    return { ...update, schema: recorded };
-  // A release does not serve without its own migrations.
-  const applied = Math.max(recorded.applied, inferSchemaVersion(deployed, recorded.store));
-  const { schema, isReachable } = await observeSchema(context, { ...recorded, applied });
-  // If the operator has finished an interrupted first deploy by hand, it now has users.
-  if (isUninitialized && (!isReachable || schema.applied === 0)) return firstDeploy;
-  if (schema.applied === 0)
-    throw new DeployRefused(
-      `its ${schema.store} schema is unknown. If the store was never initialized, run npx picl-idp cluster init ${context.environment.name}. Otherwise restore access to it, or deploy with the CDK CLI`,
-    );
-  const pending = pendingMigrations(schema);
-  // On MySQL, `cluster migrate` also applies the privileges that a release needs.
-  const needsPrivileges = schema.store === 'mysql' && hasNewImages;
-  if (pending.length > 0 || (needsPrivileges && isReachable)) return { ...update, schema, migrations: pending };
-  return { ...update, schema, defersPrivileges: needsPrivileges };
-}
-
-/** @param checksReplicas whether a replica may be new. An old replication problem must not block a release. */
-async function lacksSecretValues(environment: Environment, checksReplicas: boolean): Promise<boolean> {
+/** Whether a secret has no value yet or, with `checkReplicas`, is not in sync in one of its other regions. */
+async function needsKeysInit(
+  environment: Environment,
+  { checkReplicas }: { readonly checkReplicas: boolean },
+): Promise<boolean> {
   using cleanup = new DisposableStack();
   const store = cleanup.adopt(await openSecretStore(), (opened) => opened.close());
   for (const secret of declaredSecrets(environment)) {
     if ((await store.stateOf(secret))?.currentVersion === undefined) return true;
-    if (checksReplicas && (await store.replicasOf(secret)).some(({ state }) => state !== 'in-sync')) return true;
+    if (checkReplicas && (await store.replicasOf(secret)).some(({ state }) => state !== 'in-sync')) return true;
   }
   return false;
 }

@@ -11,7 +11,7 @@ import { isMigrated, type SchemaState } from './schema.ts';
 
 const UNKNOWN_SCHEMA: SchemaState = { store: 'sync', applied: 0, required: 0 };
 
-interface SyncSurvey extends Pick<PlanInput, 'needsSyncInit' | 'needsSyncMigration'> {
+export interface SyncSurvey extends Pick<PlanInput, 'needsSyncInit' | 'needsSyncMigration'> {
   readonly syncSchema: SchemaState;
 }
 

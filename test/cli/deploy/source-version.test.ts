@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import {
   describeVersion,
-  findRegression,
+  findDowngrade,
   readSourceVersion,
   type SourceVersion,
 } from '../../../cli/deploy/source-version.ts';
@@ -20,7 +20,7 @@ const commit = (file: string, text: string) => {
   inGit('add', '--all');
   inGit('commit', '--message', text);
 };
-const verdict = (folder = root) => findRegression(deployed, readSourceVersion(folder), folder)?.verdict;
+const verdict = (folder = root) => findDowngrade(deployed, readSourceVersion(folder), folder)?.verdict;
 
 beforeEach(() => {
   root = tempDir();
@@ -87,7 +87,7 @@ test.each([
   ['0.9.0', '0.10.0', undefined],
   ['0.9.0-rc.1', '0.9.0', undefined],
 ])('after version %s, version %s is %s', (before, after, expected) =>
-  expect(findRegression({ version: before }, { version: after }, root)?.verdict).toBe(expected),
+  expect(findDowngrade({ version: before }, { version: after }, root)?.verdict).toBe(expected),
 );
 
 test.each([
