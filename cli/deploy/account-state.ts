@@ -23,17 +23,17 @@ export interface AccountState extends Pick<FoundStacks, 'untagged'> {
   readonly warnings: readonly string[];
 }
 
-/** @param waits whether to wait for operations in progress, which continue after a deploy is killed. */
+/** @param waitForStacks whether to wait for stack operations in progress, which continue after a deploy is killed. */
 export async function readAccountState(
   context: Context,
-  { waits }: { readonly waits: boolean },
+  { waitForStacks }: { readonly waitForStacks: boolean },
 ): Promise<AccountState> {
   const { name, regions, shape } = context.environment;
   const regionNames = [...regions.map((region) => region.name), ...('twoRegions' in shape ? [ROUTE_53_REGION] : [])];
   let found = await findStacks(name, regionNames);
   requireTags(found, []);
   const warnings = await searchOtherRegions(name, regionNames, found);
-  const busy = waits ? found.stacks.filter(({ status }) => isInProgress(status)) : [];
+  const busy = waitForStacks ? found.stacks.filter(({ status }) => isInProgress(status)) : [];
   for (const stack of busy) await waitUntilSettled(context, stack);
   if (busy.length > 0) found = await findStacks(name, regionNames);
   const { stacks, untagged } = found;

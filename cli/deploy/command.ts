@@ -6,13 +6,14 @@ import { WATCH_MINUTES } from '../plan/step.ts';
 import { requireProjectRoot } from '../project/root.ts';
 import type { DeployOptions, Services } from './context.ts';
 
+const WATCH_SECONDS_MIN = 0;
 const WATCH_SECONDS_MAX = 86_400;
-/** Replacing a service's 21 instances, the sample's maximum, should take less than a third of this. */
+/** The largest service in `regions/prod.ts` has up to 21 instances, whose replacement should take under 30 min. */
 const UPDATE_TIMEOUT_MINUTES = 90;
 const UPDATE_TIMEOUT_MINUTES_MAX = 1440;
 const CONCURRENT_STARTS_MAX = 12;
 
-/** @param overrides replaces access to the running instances, for an account in which none boots. */
+/** @param overrides lets tests replace the calls that need running instances, which the AWS emulator does not boot. */
 export function deployCommand(overrides: Partial<Services> = {}): Command {
   const rollback = new Option('--rollback', 'return to the previous release');
   return new Command('deploy')
@@ -31,7 +32,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     .option(
       '--watch <seconds>',
       "how long to watch each region's alarms",
-      integerUpTo(WATCH_SECONDS_MAX, 0),
+      integerUpTo(WATCH_SECONDS_MAX, WATCH_SECONDS_MIN),
       WATCH_MINUTES * 60,
     )
     .option(

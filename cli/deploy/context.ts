@@ -48,7 +48,7 @@ export interface Context {
   readonly reporter: Reporter;
   /** A temporary directory for cloud assemblies. */
   readonly workFolder: string;
-  /** @throws Error if another deploy has taken over the lock. */
+  /** @throws Error if another deploy has taken over the lock, or if a signal has interrupted this one. */
   assertLockHeld(): Promise<void>;
 }
 

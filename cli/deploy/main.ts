@@ -22,7 +22,7 @@ import { acquireLock, type Lock } from './lock.ts';
 import { NIGHTLY_DELETION_CHECK } from './objections.ts';
 import { ACCOUNT_CHECK_NAMES } from './prerequisites.ts';
 import { createReporter } from './report.ts';
-import { rollBackOnRequest } from './rollback.ts';
+import { planAndRollBack } from './rollback.ts';
 import { readSchema } from './schema.ts';
 import { uncommittedBakeFiles } from './sources.ts';
 
@@ -53,42 +53,58 @@ export async function runDeployCommand(
   const services = { ...SERVICES, ...overrides };
   const workFolder = mkdtempSync(join(tmpdir(), 'picl-idp-deploy-'));
   let lock: Lock | undefined;
+  let interruption: Error | undefined;
   const interrupted = Promise.withResolvers<never>();
-  let isInterrupted = false;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.on(signal, () => {
-      isInterrupted = true;
-      interrupted.reject(new Error(`stopped by ${signal}. ${RESUME_HINT}`));
+      interruption ??= new Error(`stopped by ${signal}. ${RESUME_HINT}`);
+      interrupted.reject(interruption);
     });
+  // After a signal, `run` continues in the background until the process exits. This stops it before its next change.
+  const assertLockHeld = async () => {
+    if (interruption !== undefined) throw interruption;
+    await lock?.assertHeld();
+  };
   const run = async (): Promise<Outcome> => {
     const environment = loadEnvironment(name);
     checkOptions(environment, options);
-    await requireAccount({ account: environment.account, region: primaryRegion(environment).name });
-    if (!options.plan && 'twoRegions' in environment.shape) services.requireTunnels();
-    if (!options.plan) lock = await acquireLock(name, primaryRegion(environment).name, options.unlock === true);
-    const assertLockHeld = async () => (isInterrupted ? interrupted.promise : lock?.assertHeld());
+    const region = primaryRegion(environment).name;
+    await requireAccount({ account: environment.account, region });
+    if (!options.plan) {
+      // Later steps reach a clustered environment's databases and dbwriters through SSM tunnels.
+      const isClustered = 'twoRegions' in environment.shape;
+      if (isClustered) services.requireTunnels();
+      lock = await acquireLock(name, region, options.unlock === true);
+    }
     return deployOrRollBack({ environment, options, services, reporter, workFolder, assertLockHeld });
   };
-  const outcome = await Promise.race([run(), interrupted.promise]).catch((error: unknown): Outcome => {
-    const cause = explain(error);
-    if (error instanceof DeployRefused) return { outcome: 'refused', cause };
-    if (PENDING_VERIFICATION.test(cause)) return { outcome: 'failed', cause: `${cause}\n${VERIFICATION_HINT}` };
-    const isUnchecked = lock !== undefined && EXPIRED_CREDENTIALS.test(cause);
-    return { outcome: 'failed', cause: isUnchecked ? `${cause}\nRenew your credentials. ${RESUME_HINT}` : cause };
-  });
+  const outcome = await Promise.race([run(), interrupted.promise]).catch((error: unknown) =>
+    outcomeOfError(error, { hasLock: lock !== undefined }),
+  );
   await lock?.release().catch((error: unknown) => reporter.log(`the next deploy needs --unlock: ${explain(error)}`));
   rmSync(workFolder, { recursive: true, force: true });
   reporter.result({ ...outcome, filesToCommit: uncommittedBakeFiles() });
   // Exiting also stops the child process of the current step.
-  if (isInterrupted) process.exit(EXIT_FAILURE);
+  if (interruption !== undefined) process.exit(EXIT_FAILURE);
   return outcome.cause === undefined ? EXIT_OK : EXIT_FAILURE;
+}
+
+function outcomeOfError(error: unknown, { hasLock }: { readonly hasLock: boolean }): Outcome {
+  const cause = explain(error);
+  if (error instanceof DeployRefused) return { outcome: 'refused', cause };
+  if (PENDING_VERIFICATION.test(cause)) return { outcome: 'failed', cause: `${cause}\n${VERIFICATION_HINT}` };
+  // Only a run that has taken the lock can have started stack operations, which continue without its credentials.
+  if (hasLock && EXPIRED_CREDENTIALS.test(cause))
+    return { outcome: 'failed', cause: `${cause}\nRenew your credentials. ${RESUME_HINT}` };
+  return { outcome: 'failed', cause };
 }
 
 async function deployOrRollBack(context: Context): Promise<Outcome> {
   const { options, reporter } = context;
-  const waits = !options.plan && !options.rollback;
-  const state = await reporter.step('read the account', () => readAccountState(context, { waits }));
-  return options.rollback ? rollBackOnRequest(context, state) : deploy(context, state);
+  // A plan only reads, and a rollback cancels running updates instead of waiting for them.
+  const waitForStacks = !options.plan && !options.rollback;
+  const state = await reporter.step('read the account', () => readAccountState(context, { waitForStacks }));
+  return options.rollback ? planAndRollBack(context, state) : deploy(context, state);
 }
 
 function checkOptions(environment: Environment, { smokeTestRegions, skipCheck }: DeployOptions): void {

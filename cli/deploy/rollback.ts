@@ -31,7 +31,7 @@ import { syncSchemaForRollback } from './sync-state.ts';
 const REQUESTED = 'an operator ran --rollback';
 
 /** Plans a rollback, asks, and runs it. It needs no synthesis, so it also works if the sources are broken. */
-export async function rollBackOnRequest(context: Context, state: AccountState): Promise<Outcome> {
+export async function planAndRollBack(context: Context, state: AccountState): Promise<Outcome> {
   const { deployed, record } = state;
   const { rollout, current, rejected } = record.value;
   const isCurrent = current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed);
@@ -93,7 +93,7 @@ function findTarget({ rollout, current, previous }: DeployRecord, isCurrent: boo
 /** Undoes the deploy that the record describes. @throws Error if that is impossible, or does not restore service. */
 export async function rollBack(context: Context, cause: string): Promise<void> {
   const { reporter } = context;
-  const state = await readAccountState(context, { waits: true });
+  const state = await readAccountState(context, { waitForStacks: true });
   const { deployed, record } = state;
   const { rollout, previous } = record.value;
   if (rollout?.from === undefined) throw new Error('the release did not change, so there is nothing to roll back');
