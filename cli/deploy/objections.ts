@@ -4,9 +4,8 @@ import { MINUTE_MS } from '../../app/platform/durations.ts';
 import { findDeletionConflict } from '../../lib/lifetime/deletion-passes.ts';
 import { findingLines } from '../guard/report.ts';
 import { isPassing, judge } from '../guard/verdict.ts';
-import { scriptLines, stepsOfKind, totalMinutes } from '../plan/step.ts';
+import { type PlanInput, type Step, scriptLines, stepsOfKind, totalMinutes } from '../plan/step.ts';
 import { explainViolations } from '../topology/api-rules.ts';
-import type { AssembledStack } from '../topology/assembly.ts';
 import { fingerprintOf } from './archive.ts';
 import type { Context, DeployOptions } from './context.ts';
 import { namedRegions } from './environment-stacks.ts';
@@ -19,15 +18,15 @@ export const NIGHTLY_DELETION_CHECK = 'nightly-deletion';
 
 /** @returns one message for each reason, with the way to go on. */
 export function findObjections(survey: Survey, options: DeployOptions): readonly string[] {
-  const older = options.allowOlder ? undefined : olderObjection(survey);
-  // Steps for a change that is refused for another reason would invite the operator to deploy it by hand.
-  const manual = manualObjection(survey);
-  const decisive =
-    lockOutObjection(survey) ??
-    guardObjection(survey, options) ??
-    schemaObjection(survey) ??
-    (manual && (older ?? manual));
+  const decisive = lockOutObjection(survey) ?? guardObjection(survey, options) ?? schemaObjection(survey);
   if (decisive !== undefined) return [decisive];
+
+  const older = options.allowOlder ? undefined : olderObjection(survey);
+  const manual = manualObjection(survey);
+  // The manual steps are withheld if the sources are older, as they are after a decisive objection. Printing them would
+  // invite the operator to deploy a refused change by hand.
+  if (manual !== undefined) return [older ?? manual];
+
   return [
     apiRuleObjection(survey, options),
     setupObjection(survey),
@@ -39,7 +38,10 @@ export function findObjections(survey: Survey, options: DeployOptions): readonly
   ].filter((objection) => objection !== undefined);
 }
 
-/** The schedules would delete stacks while they are being deployed, which looks like a fault in the templates. */
+/**
+ * Objects if the deploy would overlap the nightly deletion of a short-lived environment (`lifetime.deletedAtHour`).
+ * Stacks would be deleted while they are being deployed, which looks like an error in the templates.
+ */
 export function findTimingObjections(
   { environment, options, services }: Context,
   { steps }: Survey,
@@ -60,12 +62,14 @@ export function rollbackObstacles({ rollbackTarget, sources, schema, syncSchema 
 
 function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions): string | undefined {
   const verdict = judge(comparison, accept);
-  // The plan includes the commands that avoid the other refusals.
-  const remaining = { ...verdict, refusedByAws: verdict.refusedByAws.filter(({ commands }) => commands === undefined) };
+  // If commands can work around a change that AWS would reject, the plan includes them, so the change is no objection.
+  const withoutWorkaround = verdict.refusedByAws.filter(({ commands }) => commands === undefined);
+  const remaining = { ...verdict, refusedByAws: withoutWorkaround };
   if (isPassing(remaining)) return undefined;
   return message('the guard rejects this change to the deployed stacks.', findingLines(remaining));
 }
 
+/** Checks the templates against rules that AWS's APIs would enforce only in the middle of the deploy. */
 function apiRuleObjection({ sources, deployed }: Survey, { skipCheck = [] }: DeployOptions): string | undefined {
   return explainViolations([...sources.stacks, ...sources.pipelineStacks], { skipped: skipCheck, deployed });
 }
@@ -78,17 +82,25 @@ function schemaObjection({ schema, syncSchema, deployed, sources }: Survey): str
 }
 
 function manualObjection({ steps, planInput }: Survey): string | undefined {
-  const isInRemovedRegion = ({ region, layer }: AssembledStack) =>
-    layer !== 'monitoring' && !namedRegions(planInput.after).includes(region);
-  const manual = steps.filter(
-    ({ action }) => action.kind === 'manual' || (action.kind === 'delete' && action.stacks.some(isInRemovedRegion)),
-  );
+  const manual = steps.filter((step) => step.action.kind === 'manual' || removesRegion(step, planInput));
   if (manual.length === 0) return undefined;
   const titles = manual.map(({ title }) => title).join('; ');
-  // After a bake in another account, this command can do the rest.
-  const isOnlyBake = manual.length === 1 && planInput.bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
-  const script = [...scriptLines(isOnlyBake ? manual : steps), `npx picl-idp deploy ${planInput.name}`];
+  // If another account bakes the images, the plan has a manual step instead of a `bake` step. If that is the only
+  // manual step, the operator runs just that one, and this command can do the rest.
+  const bakesInOtherAccount = planInput.bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
+  const stepsToPrint = bakesInOtherAccount && manual.length === 1 ? manual : steps;
+  const script = [...scriptLines(stepsToPrint), `npx picl-idp deploy ${planInput.name}`];
   return message(`this change has steps that are left to an operator (${titles}). Run these in order:`, script);
+}
+
+/**
+ * Whether a step deletes stacks in a region that the sources no longer name. Monitoring stacks do not count, because
+ * one can be in us-east-1, for Route 53's metrics, without the environment naming that region.
+ */
+function removesRegion({ action }: Step, { after }: PlanInput): boolean {
+  if (action.kind !== 'delete') return false;
+  const remainingRegions = namedRegions(after);
+  return action.stacks.some(({ region, layer }) => layer !== 'monitoring' && !remainingRegions.includes(region));
 }
 
 function setupObjection({ steps, setup }: Survey): string | undefined {
@@ -121,7 +133,10 @@ function rejectedObjection({ record, sources }: Survey): string | undefined {
 function restartObjection({ steps, planInput }: Survey): string | undefined {
   const restarts = stepsOfKind(steps, 'restart');
   if (restarts.length === 0) return undefined;
-  if (planInput.bakes.some(({ kinds }) => kinds.includes('ring')))
+  // A Cassandra image is baked only for a region without a recorded one. Since nodes already run, this checkout
+  // must lack the record of an earlier bake.
+  const bakesCassandraImage = planInput.bakes.some(({ kinds }) => kinds.includes('ring'));
+  if (bakesCassandraImage)
     return 'this checkout does not record the images of the running Cassandra nodes. See "The record of a bake" in docs/aws/deploy-from-ci.md';
   const script = [`npx picl-idp deploy ${planInput.name} --defer-restarts`, ...scriptLines(restarts)];
   return message(
