@@ -1,4 +1,7 @@
-/** Decides whether a region is healthy after a deploy, by comparing its smoke test, log routers and alarms with before. */
+/**
+ * Decides whether a release has made a region less healthy. It compares three signals with their state before the
+ * deploy: the smoke test, the log routers (the instances that receive the services' logs and metrics), and the alarms.
+ */
 
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
@@ -21,12 +24,15 @@ export interface Health {
   readonly unhealthyRouters?: number | undefined;
 }
 
-/** The logical ids of the alarms on 5xx responses, latency, zones without a healthy instance, and crash loops. */
+/**
+ * Matches the logical ids of the alarms on a service's 5xx responses (`Fail`), its latency (`Slow`) and its zones
+ * without a healthy instance (`GoneInSlot`), and on crash loops (`ProcessesEnd`). The CDK appends the hash.
+ */
 export const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|ProcessesEnd)[0-9A-F]{8}$/;
-/** The crash loop alarm covers all services. */
-const STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
-const STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
-/** These load fixed content, which does not appear later if the rest of the service already works. */
+/** The alarms that an outage of Sync storage can set off: its own, and the crash loop alarm that all services share. */
+const SYNC_STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
+const SYNC_STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
+/** These checks load static content. If they fail while all others pass, waiting for a boot will not fix them. */
 const STATIC_CHECKS: readonly string[] = ['discovery', 'sign-in page'];
 /** A single failed request must neither roll back a release nor count as an existing outage. */
 const SMOKE_ATTEMPTS = 3;
@@ -35,19 +41,20 @@ const ALARM_POLL_MS = 20_000;
 /** A stack is complete before a new region's instances, or a box, have booted. */
 export const BOOT_TIMEOUT_MS = 10 * 60_000;
 
-export function isChecked({ options }: Context, region: string): boolean {
+/** Whether `--smoke-test-regions` includes the region. By default, it includes all. */
+export function isSelectedForSmokeTest({ options }: Context, region: string): boolean {
   return options.smokeTestRegions?.includes(region) ?? true;
 }
 
 /** Measures a region before it changes. @throws DeployRefused if this host could not check the release there. */
 export async function readHealth(context: Context, region: string): Promise<Health> {
   const checks = await smokeTest(context, region, 0);
-  if (describe(checks).length > 0 && !hasFailure(checks))
+  if (isInconclusive(checks))
     throw new DeployRefused(
-      `the smoke test cannot run in ${region}: ${describe(checks).join('; ')}. Fix that, or leave the region out of --smoke-test-regions`,
+      `the smoke test cannot run in ${region}: ${listProblems(checks).join('; ')}. Fix that, or leave the region out of --smoke-test-regions`,
     );
   const alarms = await readAlarms(region, await readAlarmNames(context, region));
-  const problems = [...describe(checks), ...alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name)];
+  const problems = [...listProblems(checks), ...alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name)];
   const unhealthyRouters = await countUnhealthyRouters(context, region).catch(warnAboutRouters(context));
   if (unhealthyRouters) problems.push(routersText(unhealthyRouters));
   for (const problem of problems) context.reporter.log(`${region}, before the deploy: ${problem}`);
@@ -71,9 +78,8 @@ export async function verifyRegion(context: Context, region: string, before?: He
     await watchAlarms(context, region, alarmsToWatch(before));
     await requireRouters(context, region, before);
   }
-  const problems = describe(checks);
-  if (problems.length > 0 && !hasFailure(checks))
-    throw new Error(`the smoke test could not finish in ${region}: ${problems.join('; ')}`);
+  const problems = listProblems(checks);
+  if (isInconclusive(checks)) throw new Error(`the smoke test could not finish in ${region}: ${problems.join('; ')}`);
   const passed = checks.filter(({ verdict }) => verdict === 'passed').map(({ name }) => name);
   context.reporter.log(`${region} passed: ${passed.join(', ') || 'no check'}`);
   const skipped = checks.filter(({ verdict }) => verdict === 'skipped').map(checkText);
@@ -87,12 +93,13 @@ export async function reportUnchanged(
   { deployed }: { readonly deployed: readonly AssembledStack[] },
   summary: string,
 ): Promise<Outcome> {
-  const regions = context.options.plan ? [] : servingRegionsIn(deployed).filter((region) => isChecked(context, region));
+  const selectedRegions = servingRegionsIn(deployed).filter((region) => isSelectedForSmokeTest(context, region));
+  const regions = context.options.plan ? [] : selectedRegions;
   const failures: string[] = [];
   const notes: string[] = [];
   for (const region of regions) {
     const checks = await context.reporter.step(`smoke-test ${region}`, () => smokeTest(context, region, 0));
-    const problems = describe(checks).map((problem) => `${region}: ${problem}`);
+    const problems = listProblems(checks).map((problem) => `${region}: ${problem}`);
     if (hasFailure(checks)) failures.push(...problems);
     else notes.push(...problems.map((problem) => `repeat the smoke test, which could not finish in ${problem}`));
     failures.push(...(await checkRouters(context, region)));
@@ -129,20 +136,21 @@ function warnAboutRouters({ reporter }: Context): (error: unknown) => undefined 
 
 /**
  * Returns the alarms that count against the release. Alarms lag, so an outage that began before the deploy can still
- * set them off. An outage of Sync storage affects only its own alarms, and a broken page is no outage of a service.
+ * set off one that was quiet then. Any alarm that such an outage could explain is left out.
  */
 export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[] {
-  const serviceChecks = checks.filter(({ name }) => !STATIC_CHECKS.includes(name));
-  if (!hasFailure(serviceChecks)) return quietAlarms;
-  const isOnlyStorageDown = !hasFailure(serviceChecks.filter(({ name }) => !STORAGE_CHECKS.includes(name)));
-  return isOnlyStorageDown ? quietAlarms.filter((id) => !STORAGE_ALARM.test(id)) : [];
+  // Broken static content is not an outage of a service, so it explains no alarm.
+  const failedChecks = withoutStaticChecks(checks).filter(({ verdict }) => verdict === 'failed');
+  if (failedChecks.length === 0) return quietAlarms;
+  const isOnlySyncStorageDown = failedChecks.every(({ name }) => SYNC_STORAGE_CHECKS.includes(name));
+  return isOnlySyncStorageDown ? quietAlarms.filter((id) => !SYNC_STORAGE_ALARM.test(id)) : [];
 }
 
 /** In a region that was already failing, only a check that used to pass counts against the release. */
 function findRegressions(before: Checks, after: Checks): Checks {
   const usedToPass = (name: string) => before.some((check) => check.name === name && check.verdict === 'passed');
   return after.filter(({ name, verdict }) => {
-    // Without an account, every later check is skipped too, and the release would pass on its heartbeats alone.
+    // If the test user cannot be created, all later checks are skipped too, and the release would pass untested.
     if (verdict === 'skipped') return name === 'create account' && usedToPass(name);
     return verdict === 'failed' && (!hasFailure(before) || usedToPass(name));
   });
@@ -152,7 +160,17 @@ function hasFailure(checks: Checks): boolean {
   return checks.some(({ verdict }) => verdict === 'failed');
 }
 
-function describe(checks: Checks): readonly string[] {
+/** Whether the test could not finish for a reason on the operator's side, and found no failure until then. */
+function isInconclusive(checks: Checks): boolean {
+  return !hasFailure(checks) && checks.some(({ verdict }) => verdict === 'inconclusive');
+}
+
+function withoutStaticChecks(checks: Checks): Checks {
+  return checks.filter(({ name }) => !STATIC_CHECKS.includes(name));
+}
+
+/** Returns a line for each check that failed or was inconclusive. */
+function listProblems(checks: Checks): readonly string[] {
   return checks.filter(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive').map(checkText);
 }
 
@@ -160,31 +178,42 @@ function checkText({ name, detail }: Checks[number]): string {
   return `${name}: ${detail}`;
 }
 
-/** Repeats the smoke test until it passes or the attempts are used up. Instances get `waitMs` to boot. */
+/**
+ * Repeats the smoke test until it passes, with at least `SMOKE_ATTEMPTS` attempts before it gives up.
+ * @param bootTimeoutMs how long to keep trying beyond that, while the services may still be booting.
+ */
 async function smokeTest(
   { environment, services, reporter }: Context,
   region: string,
-  waitMs: number,
+  bootTimeoutMs: number,
 ): Promise<Checks> {
-  const deadline = services.clock.now() + waitMs;
-  let results: Checks = [];
+  const bootDeadline = services.clock.now() + bootTimeoutMs;
+  let combined: Checks = [];
   let attemptsSinceBoot = 0;
   for (let attempt = 1; ; attempt++) {
     const { checks } = await services.runSmokeTest(environment, region);
-    const [problem] = describe(checks);
+    const [problem] = listProblems(checks);
     if (problem === undefined) return checks;
-    // Repeated attempts can run into a rate limit, so a check counts as failed until it passes.
-    const failed = results.filter(({ verdict }) => verdict === 'failed');
-    results = checks.map((check) =>
-      ['passed', 'failed'].includes(check.verdict) ? check : (failed.find(({ name }) => name === check.name) ?? check),
-    );
-    const hasBooted = describe(checks.filter(({ name }) => !STATIC_CHECKS.includes(name))).length === 0;
+    combined = keepEarlierFailures(checks, combined);
+    // If only static content has a problem, the services are up, and the rest of the boot timeout would be wasted.
+    const hasBooted = listProblems(withoutStaticChecks(checks)).length === 0;
     attemptsSinceBoot = hasBooted ? attemptsSinceBoot + 1 : 0;
-    if (attemptsSinceBoot >= SMOKE_ATTEMPTS) return results;
-    if (attempt >= SMOKE_ATTEMPTS && services.clock.now() >= deadline) return results;
+    if (attemptsSinceBoot >= SMOKE_ATTEMPTS) return combined;
+    if (attempt >= SMOKE_ATTEMPTS && services.clock.now() >= bootDeadline) return combined;
     reporter.log(`${region}, attempt ${attempt}: ${problem}`);
     await services.clock.sleep(RETRY_MS);
   }
+}
+
+/**
+ * Repeated attempts can run into a rate limit, which makes a check inconclusive and skips those that depend on it. That
+ * must not hide a failure, so such a check keeps its earlier result if it had failed.
+ */
+function keepEarlierFailures(latest: Checks, earlier: Checks): Checks {
+  return latest.map((check) => {
+    if (check.verdict === 'passed' || check.verdict === 'failed') return check;
+    return earlier.find(({ name, verdict }) => name === check.name && verdict === 'failed') ?? check;
+  });
 }
 
 async function watchAlarms(context: Context, region: string, ids: readonly string[]): Promise<void> {

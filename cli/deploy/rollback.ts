@@ -20,7 +20,7 @@ import { type AccountState, observeSchema, readAccountState, recordedSchema } fr
 import { deployedVersion, fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
-import { checkRouters, isChecked, reportUnchanged, verifyRegion } from './health.ts';
+import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
 import { type Archive, type DeployRecord, haveSameImages, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { planRollback, type RollbackPlan } from './rollback-plan.ts';
@@ -119,7 +119,8 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   });
   await reporter.step('smoke-test the restored release', async () => {
     const failures: string[] = [];
-    for (const region of servingRegionsIn(deployed).filter((candidate) => isChecked(context, candidate))) {
+    for (const region of servingRegionsIn(deployed)) {
+      if (!isSelectedForSmokeTest(context, region)) continue;
       failures.push(...(await verifyRegion(context, region)));
       if (rollout.baseline[region]?.unhealthyRouters === 0)
         failures.push(...(await checkRouters(context, region, ROUTER_BOOT_MS)));

@@ -13,7 +13,14 @@ import { BadRelease, type Context, type Outcome } from './context.ts';
 import { isDeployed } from './deployed-stacks.ts';
 import { findStacks } from './environment-stacks.ts';
 import { deleteStack } from './failed-creation.ts';
-import { BOOT_TIMEOUT_MS, checkRouters, type Health, isChecked, readHealth, verifyRegion } from './health.ts';
+import {
+  BOOT_TIMEOUT_MS,
+  checkRouters,
+  type Health,
+  isSelectedForSmokeTest,
+  readHealth,
+  verifyRegion,
+} from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
 import { dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { rollBack } from './rollback.ts';
@@ -55,7 +62,8 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
       await context.assertLockHeld();
       await reporter.step(title, async () => {
         if (action.kind !== 'verify' && action.kind !== 'verify-sync') return runAction(context, survey, action);
-        if (!isChecked(context, action.region)) return reporter.log('skipped, because of --smoke-test-regions');
+        if (!isSelectedForSmokeTest(context, action.region))
+          return reporter.log('skipped, because of --smoke-test-regions');
         const before = action.kind === 'verify' ? baseline[action.region] : undefined;
         const failures = await verifyRegion(context, action.region, before);
         const isNew = baseline[action.region] === undefined;
@@ -84,8 +92,9 @@ async function startRollout(context: Context, survey: Survey): Promise<Rollout> 
   const { record, sources, planInput, steps, rollbackTarget, deployed, schema, syncSchema } = survey;
   const baseline: Record<string, Health> = {};
   for (const region of planInput.isFirstDeploy ? [] : servingRegionsIn(deployed)) {
-    const isVerified = steps.some(({ action }) => action.kind === 'verify' && action.region === region);
-    const health = isVerified && isChecked(context, region) ? await findBaseline(context, survey, region) : undefined;
+    const hasVerifyStep = steps.some(({ action }) => action.kind === 'verify' && action.region === region);
+    if (!hasVerifyStep || !isSelectedForSmokeTest(context, region)) continue;
+    const health = await findBaseline(context, survey, region);
     if (health !== undefined) baseline[region] = health;
   }
   const rollout: Rollout = {
