@@ -22,7 +22,7 @@ import {
   verifyRegion,
 } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
-import { dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
+import { type Archive, dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { rollBack } from './rollback.ts';
 import { afterMigrations } from './schema.ts';
 import { versionOf } from './source-version.ts';
@@ -64,11 +64,7 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
         if (action.kind !== 'verify' && action.kind !== 'verify-sync') return runAction(context, survey, action);
         if (!isSelectedForSmokeTest(context, action.region))
           return reporter.log('skipped, because of --smoke-test-regions');
-        const before = action.kind === 'verify' ? baseline[action.region] : undefined;
-        const failures = await verifyRegion(context, action.region, before);
-        const isNew = baseline[action.region] === undefined;
-        const routers = isNew ? await checkRouters(context, action.region, ROUTER_BOOT_MS) : [];
-        failuresByRegion.set(action.region, [...failures, ...routers]);
+        failuresByRegion.set(action.region, await runVerifyStep(context, action, baseline[action.region]));
       });
     }
   } catch (error) {
@@ -86,6 +82,22 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
   const heading =
     'all stacks are deployed, but these checks fail. They did not pass before, so nothing is rolled back:';
   return { outcome: 'failed', cause: [heading, ...failures].join('\n  '), notes };
+}
+
+/**
+ * @param baseline the region's health before the deploy, if it was measured. A new region has none.
+ * @returns the failures that cause no rollback.
+ */
+async function runVerifyStep(
+  context: Context,
+  { kind, region }: { readonly kind: Action['kind']; readonly region: string },
+  baseline: Health | undefined,
+): Promise<readonly string[]> {
+  // `verify-sync` tests a new storage node. A rollback would not remove it, so no failure counts as a regression.
+  const failures = await verifyRegion(context, region, kind === 'verify' ? baseline : undefined);
+  // The region's `verify` step compares the log routers with the baseline. Without one, they must all become healthy.
+  if (baseline !== undefined) return failures;
+  return [...failures, ...(await checkRouters(context, region, ROUTER_BOOT_MS))];
 }
 
 async function startRollout(context: Context, survey: Survey): Promise<Rollout> {
@@ -106,26 +118,41 @@ async function startRollout(context: Context, survey: Survey): Promise<Rollout> 
     newStores: planInput.newStores,
     notes: [...new Set([...(record.value.rollout?.notes ?? []), ...followUpNotes(steps)])],
   };
+  // The record names the storage node only once `sync init` has finished, so that a rerun knows whether to repeat it.
   const syncNode = planInput.needsSyncInit ? undefined : syncNodeIn(sources.stacks);
   await record.update({ rollout, schema, syncSchema, syncNode, rejected: undefined, stackId: dataStackId(deployed) });
   return rollout;
 }
 
-/** A region that an unfinished deploy has already changed is compared with its health before that deploy. */
+/**
+ * Returns the health that a region is compared with after the deploy. Usually that is its health now. If an unfinished
+ * deploy has already changed the region, measuring again would make that deploy's failures look like old ones.
+ */
 async function findBaseline(context: Context, survey: Survey, region: string): Promise<Health | undefined> {
   const { record, sources, planInput, deployed } = survey;
-  const { baseline, from, release } = record.value.rollout ?? rolloutWithoutRelease();
-  const earlier = baseline[region];
-  const inRegion = (stacks: readonly AssembledStack[]) =>
-    fingerprintOf(stacks.filter((stack) => stack.region === region));
-  const isUntouched = from !== undefined && inRegion(from.stacks) === inRegion(deployed);
-  if (earlier === undefined || isUntouched) return planInput.changed.length > 0 ? readHealth(context, region) : undefined;
-  if (release === fingerprintOf(sources.stacks)) return earlier;
-  // These sources are a fix. Alarms that the unfinished release has set off take minutes to clear.
+  const unfinished = record.value.rollout;
+  const recorded = unfinished?.baseline[region];
+  if (unfinished === undefined || recorded === undefined || runsRelease(region, deployed, unfinished.from)) {
+    // A deploy that changes no stack cannot cause a regression, so it needs no baseline.
+    return planInput.changed.length > 0 ? readHealth(context, region) : undefined;
+  }
+
+  const isRerun = unfinished.release === fingerprintOf(sources.stacks);
+  if (isRerun) return recorded;
+
   const health = await readHealth(context, region);
-  return from === undefined
-    ? health
-    : { ...health, checks: earlier.checks, unhealthyRouters: earlier.unhealthyRouters };
+  // If the unfinished deploy did not replace the release, a rollback would restore the one that runs now.
+  if (unfinished.from === undefined) return health;
+  // These sources are a fix for the unfinished release, so they must pass what passed before it. Only the alarms are
+  // taken as they are now, because those that the unfinished release has set off take minutes to clear.
+  return { ...health, checks: recorded.checks, unhealthyRouters: recorded.unhealthyRouters };
+}
+
+/** Whether a region's deployed stacks are those of an archived release. */
+function runsRelease(region: string, deployed: readonly AssembledStack[], release: Archive | undefined): boolean {
+  if (release === undefined) return false;
+  const isInRegion = (stack: AssembledStack) => stack.region === region;
+  return fingerprintOf(release.stacks.filter(isInRegion)) === fingerprintOf(deployed.filter(isInRegion));
 }
 
 /** @param isHealthy if false, the next run repeats the smoke tests instead of reporting that all is done. */
@@ -138,15 +165,16 @@ async function finishRollout(
   const { current, previous, stackId } = record.value;
   const release = fingerprintOf(stacks);
   const newestFirst = [rollbackTarget, current, previous];
+  // A box's migrations are recorded before its deploy, so the record may list some that never ran. A box refuses any
+  // migration that it does not know, so a healthy one has exactly those of these sources.
+  const isHealthyBox = isHealthy && 'oneMachine' in environment.shape;
+  const boxSchema = afterMigrations({ store: 'sqlite', applied: 0, required: 0 });
   await record.update({
     stackId: stackId ?? dataStackId((await findStacks(environment.name, servingRegionsIn(stacks))).stacks),
     current: { ...versionOf(sources), schema, stacks },
     previous: newestFirst.find((archive) => archive && fingerprintOf(archive.stacks) !== release),
     rollout: isHealthy ? undefined : rolloutWithoutRelease(),
-    // A migration is recorded before it runs. A box that serves shows which ones really have.
-    ...(isHealthy && 'oneMachine' in environment.shape
-      ? { schema: afterMigrations({ store: 'sqlite', applied: 0, required: 0 }) }
-      : {}),
+    ...(isHealthyBox ? { schema: boxSchema } : {}),
     acceptedChanges,
   });
 }
@@ -160,11 +188,12 @@ async function runAction(context: Context, survey: Survey, action: Action): Prom
     case 'deploy':
       // A box migrates as soon as its new instance starts.
       if (schema.store === 'sqlite') await record.update({ schema: migrated });
-      return deployOrVerify(context, survey, action.stacks);
+      return deployAndVerifyOnError(context, survey, action.stacks);
     case 'delete':
       for (const stack of action.stacks) await deleteStack(stack, reporter.log);
       return;
     case 'keys':
+      // `keys init` needs no running instance. The other commands open a tunnel, so they run through `services`.
       return runCli(action.cliArguments, reporter.log);
     case 'migrate':
       // Even a migration that is interrupted can exclude older releases.
@@ -176,14 +205,14 @@ async function runAction(context: Context, survey: Survey, action: Action): Prom
       await services.runCli(action.cliArguments, reporter.log);
       return record.update({ syncSchema: afterMigrations(syncSchema) });
     case 'sync-init':
-      await runOnceBooted(context, BOOT_TIMEOUT_MS, action.cliArguments);
+      await retryWhileBooting(context, BOOT_TIMEOUT_MS, action.cliArguments);
       return record.update({ syncSchema: afterMigrations(syncSchema), syncNode: syncNodeIn(sources.stacks) });
     case 'logs':
-      await runOnceBooted(context, bootTimeoutMs, action.cliArguments);
+      await retryWhileBooting(context, bootTimeoutMs, action.cliArguments);
       return record.update({ logSetup: sources.logSetup });
     case 'init': {
       const atOnce = options.atOnce && action.store === 'cassandra' ? ['--at-once', String(options.atOnce)] : [];
-      await runOnceBooted(context, bootTimeoutMs, [...action.cliArguments, ...atOnce]);
+      await retryWhileBooting(context, bootTimeoutMs, [...action.cliArguments, ...atOnce]);
       const { rollout } = record.value;
       return record.update({
         rollout: rollout && { ...rollout, newStores: rollout.newStores.filter((store) => store !== action.store) },
@@ -193,8 +222,12 @@ async function runAction(context: Context, survey: Survey, action: Action): Prom
   }
 }
 
-/** If another stack fails after the services were updated, their release must not be left running unchecked. */
-async function deployOrVerify(
+/**
+ * Deploys stacks, and verifies their region if that fails. The services may have been updated before another stack
+ * failed, and their release must not be left running unchecked.
+ * @throws BadRelease if the region is then less healthy than before, and otherwise the error of the deploy.
+ */
+async function deployAndVerifyOnError(
   context: Context,
   { sources, record, deployed }: Survey,
   stacks: readonly AssembledStack[],
@@ -206,17 +239,19 @@ async function deployOrVerify(
   try {
     await deployStacks(context, sources.assembly, stacks, { force });
   } catch (error) {
-    const region = stacks.find((stack) => isServingStack(stack) || stack.layer === 'sync')?.region ?? '';
-    const before = record.value.rollout?.baseline[region];
-    if (before === undefined || error instanceof BadRelease) throw error;
+    if (error instanceof BadRelease) throw error;
+    const region = stacks.find((stack) => isServingStack(stack) || stack.layer === 'sync')?.region;
+    if (region === undefined) throw error;
+    const baseline = record.value.rollout?.baseline[region];
+    if (baseline === undefined) throw error;
     await context.assertLockHeld();
-    const verdict = await verifyRegion(context, region, before).catch((verifyError: unknown) => verifyError);
+    const verdict = await verifyRegion(context, region, baseline).catch((verifyError: unknown) => verifyError);
     throw verdict instanceof BadRelease ? verdict : error;
   }
 }
 
 /** Repeats an idempotent command while the instances that it connects through are still booting. */
-async function runOnceBooted(
+async function retryWhileBooting(
   { services, reporter }: Context,
   timeoutMs: number,
   cliArguments: readonly string[],
