@@ -24,8 +24,12 @@ type StackLocation = Pick<AssembledStack, 'name' | 'region'> & Partial<Pick<Asse
 const POLL_MS = 10_000;
 /** A blue/green update of a large OpenSearch domain, the slowest operation, can take hours. */
 const OPERATION_TIMEOUT_MS = 6 * 3_600_000;
-/** An update of these layers replaces instances, and waits until the new ones are healthy. */
+/**
+ * An update of these layers replaces instances, and waits until the new ones are healthy. `generators` has the load
+ * generators, and `box` is the stack of a single-host environment.
+ */
 export const INSTANCE_LAYERS: readonly (string | undefined)[] = ['logs', 'services', 'sync', 'generators', 'box'];
+const UPDATE_ROLLBACK_FAILED = 'UPDATE_ROLLBACK_FAILED';
 /** For this long, `DescribeStacks` may still return the status from before a request. */
 const STALE_STATUS_MS = 30_000;
 /** An empty `--tags` overrides the CDK's setting, which would replace the tags by which the stacks are found. */
@@ -54,7 +58,8 @@ export async function deployStacks(
   for (const stack of stacks) await makeDeployable(context, stack);
   const updateTime = (stack: Stack | undefined) => stack?.LastUpdatedTime?.getTime();
   const withInstances = stacks.filter(({ layer }) => INSTANCE_LAYERS.includes(layer));
-  const earlierUpdates = (await Promise.all(withInstances.map(describe))).map(updateTime);
+  // A stack keeps a rollback status until its next update. Only a new update time shows that this deploy caused it.
+  const updateTimesBefore = (await Promise.all(withInstances.map(describe))).map(updateTime);
   const watchdog = setInterval(() => {
     for (const stack of withInstances) cancelIfStalled(context, stack).catch((error) => log(explain(error)));
   }, POLL_MS);
@@ -80,8 +85,9 @@ export async function deployStacks(
     for (const bake of failedBakes) await printBakeLog({ ...bake, startTime }, log);
     for (const [index, stack] of withInstances.entries()) {
       const state = await describe(stack);
-      if (state?.StackStatus?.startsWith('UPDATE_ROLLBACK') && updateTime(state) !== earlierUpdates[index])
-        throw new BadRelease(updateFailure(stack), { cause });
+      const isRolledBack = state?.StackStatus?.startsWith('UPDATE_ROLLBACK');
+      const wasUpdatedNow = updateTime(state) !== updateTimesBefore[index];
+      if (isRolledBack && wasUpdatedNow) throw new BadRelease(updateFailure(stack), { cause });
     }
     throw cause;
   } finally {
@@ -95,14 +101,20 @@ export function updateFailure({ name }: StackLocation): string {
 
 /** Waits for a running operation, then clears a failed creation or completes a failed rollback. */
 export async function makeDeployable(context: Context, stack: StackLocation): Promise<void> {
-  const { name, region } = stack;
   const status = await waitUntilSettled(context, stack);
   if (isUnusable(status)) await clearFailedCreation(stack, context.reporter.log);
-  if (status !== 'UPDATE_ROLLBACK_FAILED') return;
+  if (status === UPDATE_ROLLBACK_FAILED) await continueRollback(context, stack);
+}
+
+/** @throws Error if the rollback fails again. */
+async function continueRollback(context: Context, stack: StackLocation): Promise<void> {
+  const { name, region } = stack;
   await withCloudFormation(region, (client) => client.continueUpdateRollback({ StackName: name }, timeoutOptions()));
-  if ((await waitUntilSettled(context, stack)) !== status) return;
+  if ((await waitUntilSettled(context, stack)) !== UPDATE_ROLLBACK_FAILED) return;
+  // That status may be left over from before the request, so it counts only if a later read confirms it.
   await context.services.clock.sleep(STALE_STATUS_MS);
-  if ((await waitUntilSettled(context, stack)) === status)
+  const status = await waitUntilSettled(context, stack);
+  if (status === UPDATE_ROLLBACK_FAILED)
     throw new Error(`${name} is still ${status}: fix the resource that its events name, and run this again`);
 }
 
@@ -135,8 +147,8 @@ export async function waitForRefreshes(context: Context, stack: StackLocation): 
 /** Does nothing unless the stack is being updated. */
 export async function cancelUpdate(context: Context, stack: StackLocation): Promise<void> {
   const { name, region } = stack;
-  // CloudFormation rolls back with new refreshes, which must go on. Those that run before it accepts the cancellation
-  // belong to the update.
+  // The update's instance refreshes are listed first. After the cancellation, CloudFormation starts new ones to roll
+  // back, and those must not be canceled.
   const refreshes = await activeRefreshes(context, stack);
   try {
     await withCloudFormation(region, (client) => client.cancelUpdateStack({ StackName: name }, timeoutOptions()));
@@ -169,7 +181,11 @@ async function cancelIfStalled(context: Context, stack: StackLocation): Promise<
   await cancelUpdate(context, stack);
 }
 
-/** For an hour, a refresh keeps launching instances that never become healthy. OpenSearch's update time does not count. */
+/**
+ * Detects an update that is stuck. If new instances never become healthy, Auto Scaling keeps launching them for an hour
+ * before it fails the instance refresh.
+ * @returns the reason to cancel the update, or undefined if it may continue.
+ */
 async function findStall(context: Context, stack: StackLocation, startedAt?: Date): Promise<string | undefined> {
   const { updateTimeout } = context.options;
   const now = context.services.clock.now();
@@ -178,6 +194,7 @@ async function findStall(context: Context, stack: StackLocation, startedAt?: Dat
     return `no new instance of ${stalled.AutoScalingGroupName} has become healthy for ${STALL_MINUTES} min`;
   const isRecent = (time?: Date) => now - (time?.getTime() ?? 0) < updateTimeout * 60_000;
   if (isRecent(startedAt)) return undefined;
+  // An OpenSearch domain can take hours to update, so the timeout starts again when that update ends.
   const [domain] = await readResources(stack, 'AWS::OpenSearchService::Domain');
   if (isInProgress(domain?.ResourceStatus ?? '') || isRecent(domain?.LastUpdatedTimestamp)) return undefined;
   return `it has taken ${updateTimeout} min (--update-timeout)`;
