@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { withClient } from '../../app/platform/aws.ts';
-import { security } from '../../app/storage/cassandra/migrations/0008-security.ts';
+import { security as securityMigration } from '../../app/storage/cassandra/migrations/0008-security.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import { requiresBoundary, rolesByBoundary } from '../account-setup/boundary.ts';
 import { deployPolicyArn, readPolicy } from '../account-setup/iam.ts';
@@ -16,7 +16,13 @@ import { findInterruptions } from '../review/interruptions.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { AMI_PARAMETER_PREFIX } from '../topology/instance-groups.ts';
 import { syncNodeIn } from '../topology/stores.ts';
-import { type AccountState, observeSchema, readAccountState, recordedSchema } from './account-state.ts';
+import {
+  type AccountState,
+  type ObservedSchema,
+  observeSchema,
+  readAccountState,
+  recordedSchema,
+} from './account-state.ts';
 import { deployedVersion, fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
@@ -30,7 +36,10 @@ import { syncSchemaForRollback } from './sync-state.ts';
 
 const REQUESTED = 'an operator ran --rollback';
 
-/** Plans a rollback, asks, and runs it. It needs no synthesis, so it also works if the sources are broken. */
+/**
+ * Plans a rollback, asks, and runs it, for `--rollback` or to resume an interrupted rollback. It needs no synthesis, so
+ * it also works if the sources are broken.
+ */
 export async function planAndRollBack(context: Context, state: AccountState): Promise<Outcome> {
   const { deployed, record } = state;
   const { rollout, current, rejected } = record.value;
@@ -42,8 +51,10 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
   const { stacks, obstacles } = await checkRollback(context, state, target);
   if (obstacles.length > 0) throw new DeployRefused(impossible(obstacles));
   const after = deployed.map((stack) => stacks.find(({ name }) => name === stack.name) ?? stack);
+  // During a rollout, the environment may run a mix of two releases. The plan prints `{}` as an unknown version.
+  const runningVersion = rollout?.from ? {} : deployedVersion(deployed, record.value);
   context.reporter.plan({
-    releases: { deployed: rollout?.from ? {} : deployedVersion(deployed, record.value), next: target },
+    releases: { deployed: runningVersion, next: target },
     tasks: [],
     warnings: [
       ...(rollout?.from === undefined ? ['No release is being rolled out, so this undoes one that had finished.'] : []),
@@ -59,16 +70,26 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
   if (context.options.plan) return { outcome: 'planned' };
   await confirm(context, 'Roll back');
   const cause = rollout?.rollbackCause ?? REQUESTED;
-  const undone = rollout?.from
-    ? rollout
-    : { ...(rollout ?? rolloutWithoutRelease()), release: fingerprintOf(deployed) };
-  const images = [...undone.images, ...serviceImagesOf([...deployed, ...target.stacks])];
-  await record.update({ rollout: { ...undone, images: [...new Set(images)], from: target, rollbackCause: cause } });
-  // An update that an interrupted rollback has started must go on.
-  const updated = rollout?.rollbackCause === undefined ? deployed : stacks;
-  for (const stack of updated.filter(({ layer }) => RELEASE_LAYERS.includes(layer))) await cancelUpdate(context, stack);
+  await recordRollbackStart(state, target, cause);
+  // Running updates are canceled, except those that an interrupted rollback has started. A stack shows its new template
+  // as soon as its update starts, so `stacks` omits the ones that are already being restored.
+  const isResumed = rollout?.rollbackCause !== undefined;
+  const stacksToCancel = (isResumed ? stacks : deployed).filter(({ layer }) => RELEASE_LAYERS.includes(layer));
+  for (const stack of stacksToCancel) await cancelUpdate(context, stack);
   await rollBack(context, cause);
+  // A `cause` makes the command exit with 1, which is right only if the operator asked for a deploy.
   return context.options.rollback ? { outcome: 'rolled-back' } : { outcome: 'rolled-back', cause };
+}
+
+/**
+ * Records the rollback, so that a rerun can resume it. `rollBack` undoes the recorded rollout, so a release that had
+ * finished deploying is recorded as a rollout again.
+ */
+async function recordRollbackStart({ deployed, record }: AccountState, target: Archive, cause: string): Promise<void> {
+  const rollout = record.value.rollout ?? rolloutWithoutRelease();
+  const release = rollout.from === undefined ? fingerprintOf(deployed) : rollout.release;
+  const images = new Set([...rollout.images, ...serviceImagesOf([...deployed, ...target.stacks])]);
+  await record.update({ rollout: { ...rollout, release, images: [...images], from: target, rollbackCause: cause } });
 }
 
 function syncWarnings(deployed: readonly AssembledStack[], target: Archive): readonly string[] {
@@ -81,7 +102,10 @@ function syncWarnings(deployed: readonly AssembledStack[], target: Archive): rea
 /** @param isCurrent whether the environment runs what the last finished deploy left. */
 function findTarget({ rollout, current, previous }: DeployRecord, isCurrent: boolean): Archive {
   if (rollout?.from !== undefined) return rollout.from;
-  if (Object.keys(rollout?.baseline ?? {}).length > 0)
+  // A rollout has a baseline only if it changes a running environment. This one has no rollback target, so its change
+  // is outside the release, for example to the network. Going back a release would not undo that.
+  const hasUnfinishedChange = Object.keys(rollout?.baseline ?? {}).length > 0;
+  if (hasUnfinishedChange)
     throw new DeployRefused('the unfinished deploy did not change the release. Revert its change, and deploy that');
   // After a plain `cdk deploy`, the last release that this command deployed is the previous one.
   const target = isCurrent ? previous : current;
@@ -132,18 +156,33 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
 
 async function checkRollback(context: Context, state: AccountState, target: Archive): Promise<RollbackPlan> {
   const { deployed, record } = state;
-  const { schema, isReachable } = await observeSchema(context, recordedSchema(deployed, record.value));
-  const { current, rollout } = record.value;
-  let { required } = schema;
-  // Two changes leave no record: a box that `cdk deploy` updated has migrated, and account security may be enabled.
-  if (schema.store === 'sqlite' && !rollout?.from && !haveSameImages(current?.stacks ?? [], deployed))
-    required = Math.max(required, SCHEMA_OF_SOURCES.sqlite);
-  if (schema.store === 'cassandra' && !isReachable && !rollout?.from && schema.applied >= security.number)
-    required = Math.max(required, security.number);
+  const observed = await observeSchema(context, recordedSchema(deployed, record.value));
+  const schema = { ...observed.schema, required: requiredSchemaVersion(state, observed) };
   const syncSchema = await syncSchemaForRollback(context, state, target.stacks);
   const restorable = await withRequiredBoundary(context, deployed, target);
-  const { stacks, obstacles } = planRollback(deployed, restorable, { ...schema, required }, syncSchema);
+  const { stacks, obstacles } = planRollback(deployed, restorable, schema, syncSchema);
   return { stacks, obstacles: [...obstacles, ...(await findDeletedImages(stacks))] };
+}
+
+/**
+ * Returns the schema version that the restored release must support. Between deploys, that version can rise in two ways
+ * that the record does not show. If either may have happened, this assumes that it has.
+ */
+function requiredSchemaVersion({ deployed, record }: AccountState, { schema, isReachable }: ObservedSchema): number {
+  const { current, rollout } = record.value;
+  const isDuringRollout = rollout?.from !== undefined;
+  if (isDuringRollout) return schema.required;
+
+  // A box migrates when it starts, also after `cdk deploy` has given it a new image.
+  if (schema.store === 'sqlite' && !haveSameImages(current?.stacks ?? [], deployed))
+    return Math.max(schema.required, SCHEMA_OF_SOURCES.sqlite);
+
+  // Once the security migration is applied, an operator can enable features such as second factors. That excludes the
+  // releases from before the migration, and only Cassandra itself records it.
+  if (schema.store === 'cassandra' && !isReachable && schema.applied >= securityMigration.number)
+    return Math.max(schema.required, securityMigration.number);
+
+  return schema.required;
 }
 
 /** Adds the permissions boundary to the roles of an older release, if the deploy policy now requires it. */
