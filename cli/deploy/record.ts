@@ -47,7 +47,10 @@ export interface Rollout {
 }
 
 export interface DeployRecord {
-  /** Tells this environment from an earlier one with its name, which the bucket outlives. */
+  /**
+   * The {@link dataStackId} of the environment that this record describes. The record outlives a destroyed environment,
+   * and must not apply to a new one with the same name.
+   */
   readonly stackId?: string | undefined;
   readonly current?: Archive | undefined;
   readonly previous?: Archive | undefined;
@@ -72,7 +75,10 @@ export interface RecordStore {
 }
 
 const FORMAT = 1;
-/** `cdk gc` keeps an object if a deployed template contains its key up to the first dot. */
+/**
+ * The dot protects the records from `cdk gc`. That command keeps an object only if a deployed template contains the
+ * object's key up to the first dot, and this app's templates contain `picl-idp`.
+ */
 export const RECORD_PREFIX = 'picl-idp.deploys/';
 
 export function recordKey(environment: string): string {
@@ -98,16 +104,30 @@ export function haveSameImages(left: readonly AssembledStack[], right: readonly 
   return serviceImagesOf(left).join() === serviceImagesOf(right).join();
 }
 
-/** A rollout that has nothing to undo. While it is recorded, the next run repeats the smoke tests. */
+/**
+ * Returns a placeholder rollout, which has nothing to roll back. While it is recorded, the next run repeats the smoke
+ * tests and initializes `newStores`.
+ */
 export function rolloutWithoutRelease(newStores: readonly StoreKind[] = []): Rollout {
   return { release: '', images: [], baseline: {}, newStores, notes: [] };
 }
 
-function withoutOvertakenRollout(record: DeployRecord, deployed: readonly DeployedStack[]): DeployRecord {
+/** Returns false for the record of a destroyed environment, even if a new one has the same name. */
+function describesDeployedStacks({ stackId }: DeployRecord, deployed: readonly DeployedStack[]): boolean {
+  // A first deploy starts its record before there is a stack whose id it could store.
+  if (stackId === undefined) return deployed.length > 0;
+  return deployed.some(({ id }) => id === stackId);
+}
+
+/**
+ * Replaces an unfinished rollout with a placeholder if an operator has since deployed other images by hand. Its
+ * rollback target and baseline are then out of date.
+ */
+function withoutStaleRollout(record: DeployRecord, deployed: readonly DeployedStack[]): DeployRecord {
   const { rollout } = record;
-  if (rollout === undefined || serviceImagesOf(deployed).every((image) => rollout.images.includes(image)))
-    return record;
-  return { ...record, rollout: rolloutWithoutRelease(rollout.newStores) };
+  if (rollout === undefined) return record;
+  const runsExpectedImages = serviceImagesOf(deployed).every((image) => rollout.images.includes(image));
+  return runsExpectedImages ? record : { ...record, rollout: rolloutWithoutRelease(rollout.newStores) };
 }
 
 /** The record is empty for a new environment, and for one that only `cdk deploy` has deployed. */
@@ -129,8 +149,7 @@ export async function openRecord(context: Context, deployed: readonly DeployedSt
     if (isAwsError(error, 'NoSuchKey', 'NoSuchBucket')) return {};
     throw wrapAwsError(`cannot read the deploy record ${url}`, error);
   });
-  const isObsolete = !deployed.some(({ id }) => id === (stored.stackId ?? id));
-  let value = isObsolete ? {} : withoutOvertakenRollout(stored, deployed);
+  let value: DeployRecord = describesDeployedStacks(stored, deployed) ? withoutStaleRollout(stored, deployed) : {};
   return {
     get value() {
       return value;
