@@ -74,6 +74,11 @@ export function areUploadsRevoked({ validAt }: Caller, revokedAt: number): boole
   return revokedAt > 0 && toSyncTime(validAt) <= revokedAt;
 }
 
+/** @throws StorageRefused 401 */
+export function checkUidNotRevoked(isUidRevoked: boolean): void {
+  if (isUidRevoked) throw revoked('was deleted, or has a new uid');
+}
+
 /** What a store knows before an upload. Fields are functions if most uploads do not need them. */
 interface UploadState {
   /** A revoked uid can still read and delete: that uses no disk space, and the purge job needs it. */
@@ -92,7 +97,7 @@ interface UploadState {
 export function checkUpload(upload: Upload, state: UploadState): void {
   const { batch, added } = state;
   const { userBatches, userCollections } = INTERNAL_LIMITS;
-  if (state.isUidRevoked) throw revoked('was deleted, or has a new uid');
+  checkUidNotRevoked(state.isUidRevoked);
   upload.check(state.lastModified);
   if (upload.batch !== undefined && batch === undefined) throw badRequest('the batch is unknown, committed or too old');
   const records = (batch?.records ?? 0) + added.records;

@@ -6,7 +6,15 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import type { Caller, RecordStore, Target, Task, Upload, UserOperations } from '../ports.ts';
-import { areUploadsRevoked, bytesOnDisk, checkQuota, checkToken, checkUpload, sizeOfChanges } from '../rules.ts';
+import {
+  areUploadsRevoked,
+  bytesOnDisk,
+  checkQuota,
+  checkToken,
+  checkUidNotRevoked,
+  checkUpload,
+  sizeOfChanges,
+} from '../rules.ts';
 import { saveCurrentAddress } from './addresses.ts';
 import { type Batches, createBatches } from './batches.ts';
 import { type Cleaner, createCleaner } from './cleaner.ts';
@@ -112,6 +120,9 @@ function createUserOperations(deps: Dependencies): UserOperations {
     yield flush(uid);
     yield* writer.applyCommittedBatch(uid);
   }
+  /** A revocation does not wait in the user's queue, so the account may have been deleted while an upload was paused. */
+  const recheckRevocation = (target: Target) =>
+    checkUidNotRevoked(areUploadsRevoked(target, revoked.revokedAt(target.uid)));
   return {
     *collections(caller, knownModified) {
       yield* prepareAccess(caller);
@@ -153,6 +164,7 @@ function createUserOperations(deps: Dependencies): UserOperations {
       // Deleting a collection frees quota at once, but its records stay on disk until they are cleaned up. To bound
       // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads help too.
       yield* cleaner.reclaim(target.uid, Math.max(addedBytes, 1));
+      recheckRevocation(target);
       const { changes, batch, isLast } = upload;
       if (!isLast) {
         const id = batch ?? batches.start(target);
@@ -163,6 +175,7 @@ function createUserOperations(deps: Dependencies): UserOperations {
       if (batch !== undefined) {
         yield* batches.add(batch, changes);
         yield;
+        recheckRevocation(target);
       }
       const modified = batch === undefined ? writer.write(target, changes) : writer.commitBatch(target, batch);
       yield* flushAndApply(target.uid);

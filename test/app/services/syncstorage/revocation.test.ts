@@ -41,6 +41,33 @@ test('a header with a payload hash is valid for that body only, and one without 
   expect(await put('{"payload":"other"}', undefined)).toBe(200);
 });
 
+test.each(['cleaning up a deleted collection', 'filling its batch'])(
+  'an upload stores nothing if its account is deleted while it pauses after %s',
+  async (pause) => {
+    const send = service.user(7);
+    const body = [{ id: 'a', payload: 'x' }];
+    let batch: string | undefined;
+    if (pause === 'filling its batch') {
+      batch = ((await send('POST', '/storage/forms?batch=true', { body })).json as { batch: string }).batch;
+    } else {
+      await send('POST', '/storage/history', { body });
+      await send('DELETE', '/storage/history');
+    }
+    const changes = [{ id: 'b', payload: 'x', sortindex: undefined, ttl: undefined }];
+    const upload = service.operations.upload(
+      { uid: 7, validAt: START, collection: 'forms' },
+      { changes, batch, isLast: true, check: () => undefined },
+    );
+    expect(upload.next()).toEqual({ done: false, value: undefined });
+
+    await service.admin.revokeUploads(7);
+    await service.admin.deleteData(7);
+
+    expect(() => [...upload]).toThrow('the token is revoked');
+    expect(service.database.prepare('SELECT name FROM collections').all()).toEqual([]);
+  },
+);
+
 test('a revocation frees the open batches of its uid, and is forgotten once no token can be left', async () => {
   for (const uid of [7, 8])
     await service.user(uid)('POST', '/storage/forms?batch=true', { body: [{ id: 'a', payload: 'x' }] });

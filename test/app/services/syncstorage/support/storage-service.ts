@@ -64,6 +64,7 @@ export function openStorageService(options: ServiceOptions = {}) {
     ...serveStore(store, clock, options),
     database,
     writer: store.writer,
+    operations: store.users,
     clean: createCleaner(database, now).clean,
   };
 }
