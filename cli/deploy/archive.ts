@@ -45,22 +45,30 @@ export function fingerprintOf(stacks: readonly AssembledStack[]): string {
   return hashOf(releaseStacks.map((stack) => hashOf(asReturnedByAws(stack).template)).sort());
 }
 
+interface ArchiveOptions {
+  /** The releases that may match the deployed one, in order of preference. */
+  readonly knownReleases: readonly (Archive | undefined)[];
+  /** The schemas that the deployed release is using. */
+  readonly schemasInUse: readonly SchemaState[];
+}
+
 /**
  * Describes the deployed release as an archive, without storing it. Templates do not show a release's commit or
  * migrations, so these are copied from one of `knownReleases` that has the same templates or images.
- * @param states the schemas that the deployed release is using.
  */
 export function archiveOfDeployed(
   stacks: readonly AssembledStack[],
-  knownReleases: readonly (Archive | undefined)[],
-  states: readonly SchemaState[],
+  { knownReleases, schemasInUse }: ArchiveOptions,
 ): Archive {
   const same = knownReleases.find((archive) => archive && fingerprintOf(archive.stacks) === fingerprintOf(stacks));
   if (same !== undefined) return { ...same, stacks };
   // The CDK CLI has changed the settings since, from sources that were not recorded.
   const known = knownReleases.find((archive) => archive && haveSameImages(archive.stacks, stacks));
   if (known !== undefined) return { ...known, stacks, hasUncommittedChanges: undefined };
-  const versions = states.map(({ store, required }) => [store, Math.max(required, inferSchemaVersion(stacks, store))]);
+  const versions = schemasInUse.map(({ store, required }) => {
+    const inferred = inferSchemaVersion(stacks, store);
+    return [store, Math.max(required, inferred)];
+  });
   return { schema: Object.fromEntries(versions), stacks };
 }
 

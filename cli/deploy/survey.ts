@@ -18,7 +18,7 @@ import { archiveOfDeployed, fingerprintOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
 import { requireTags } from './environment-stacks.ts';
-import { type Archive, haveSameImages } from './record.ts';
+import { type Archive, type DeployRecord, haveSameImages } from './record.ts';
 import type { SchemaState } from './schema.ts';
 import { type Downgrade, findDowngrade, type SourceVersion } from './source-version.ts';
 import type { Sources } from './sources.ts';
@@ -95,14 +95,16 @@ async function buildPlanInput(
   const stacksBuildImages = environment.images === 'built';
   // The planner uses this to look up the Cassandra version in each AMI, so that it can recognize an upgrade.
   const releaseLookup = releasesInWorkingTree('.');
+  // That lookup knows only baked AMIs. If the stacks have built the deployed ones, those contain the deployed commit.
+  const commitOfBuiltImages = stacksBuildImages ? current?.commit : undefined;
 
   const changed = stacks.filter(
     (stack) => !isDeployed(stack, deployed) || readsStaleOutputs(stack.name, deployed, hasUnfinishedRollout),
   );
   // Replicas of secrets count only if they may be new, because an old replication problem must not block a release.
   const checkReplicas = hasUnfinishedRollout || changed.some(({ layer }) => layer === 'secrets');
-  // This is false if the CDK CLI has deployed the running release, which then has had no smoke test.
-  const runsRecordedRelease = fingerprintOf(current?.stacks ?? []) === fingerprintOf(deployed);
+  // A release that is missing from the record, for example after a plain `cdk deploy`, has had no smoke test.
+  const runsUnrecordedRelease = fingerprintOf(current?.stacks ?? []) !== fingerprintOf(deployed);
   // On a first deploy, the OpenSearch domain may be new and empty, whatever the record says.
   const appliedLogSetup = isFirstDeploy ? undefined : logSetup;
 
@@ -116,7 +118,7 @@ async function buildPlanInput(
     bakes: sources.bakes,
     buildsImages: stacksBuildImages && !isFirstDeploy && !haveSameImages(deployed, stacks),
     isFirstDeploy,
-    isUnverified: hasUnfinishedRollout || !runsRecordedRelease,
+    isUnverified: hasUnfinishedRollout || runsUnrecordedRelease,
     needsKeys: await needsKeysInit(environment, { checkReplicas }),
     needsLogsInit: sources.logSetup?.hash !== appliedLogSetup?.hash,
     newStores: store.newStores,
@@ -124,8 +126,7 @@ async function buildPlanInput(
     needsSyncInit: sync.needsSyncInit,
     needsSyncMigration: sync.needsSyncMigration,
     releases: {
-      // The repository has no record of an AMI that a stack has built, so the deployed commit has to describe it.
-      before: stacksBuildImages && current?.commit ? releasesAt(current.commit, '.') : releaseLookup,
+      before: commitOfBuiltImages ? releasesAt(commitOfBuiltImages, '.') : releaseLookup,
       after: releaseLookup,
     },
     base: current?.commit,
@@ -144,14 +145,19 @@ function findRollbackTarget(
   const replacesRelease = !store.isFirstDeploy && fingerprintOf(deployed) !== fingerprintOf(sources.stacks);
   if (!replacesRelease) return undefined;
   const releaseOfSources: Archive = { schema: sources.schema, stacks: sources.stacks };
-  return archiveOfDeployed(deployed, [current, previous, releaseOfSources], [store.schema, sync.syncSchema]);
+  return archiveOfDeployed(deployed, {
+    knownReleases: [current, previous, releaseOfSources],
+    schemasInUse: [store.schema, sync.syncSchema],
+  });
 }
 
-/** An unfinished rollout has deployed its sources at least in part, so they count unless it is being rolled back. */
+/** Returns the version that the sources are compared with, to detect a downgrade. */
 function newestDeployedSources({ record }: AccountState): SourceVersion | undefined {
   const { current, rollout } = record.value;
-  if (rollout?.sources !== undefined && rollout.rollbackCause === undefined) return rollout.sources;
-  return current;
+  const isRollingBack = rollout?.rollbackCause !== undefined;
+  if (isRollingBack) return current;
+  // The sources of an unfinished rollout may already run in some stacks.
+  return rollout?.sources ?? current;
 }
 
 /** Runs the comparison of `npm run guard`, against the deployed templates instead of those of a base commit. */
@@ -161,10 +167,7 @@ async function compareWithDeployed({ deployed, record }: AccountState, sources: 
     const pipelines = await readStacks(region, (candidate) => candidate === name);
     before.push(...pipelines.filter(({ status }) => !isUnusable(status)));
   }
-  // Only the lines added to `regions/accepted-changes.txt` since the last deploy accept a change. If the record has no
-  // copy of that file, it is compared with itself, so that no line counts.
-  const acceptedAtLastDeploy = record.value.acceptedChanges ?? sources.acceptedChanges;
-  const { resources } = parseAccepted(acceptedAtLastDeploy, sources.acceptedChanges);
+  const resources = newlyAcceptedResources(record.value, sources);
   const stackSets = {
     before: before.map(comparable),
     after: [...sources.stacks, ...sources.pipelineStacks].map(comparable),
@@ -172,6 +175,14 @@ async function compareWithDeployed({ deployed, record }: AccountState, sources: 
   };
   // The file's `never-deployed` lines are ignored, because the account itself shows what is deployed.
   return compareStacks(stackSets, { resources, neverDeployed: [] });
+}
+
+/** Returns the resources in the lines that were added to `regions/accepted-changes.txt` since the last deploy. */
+function newlyAcceptedResources(record: DeployRecord, sources: Sources): readonly string[] {
+  const textAtLastDeploy = record.acceptedChanges;
+  // Without the earlier text, no line is known to be new.
+  if (textAtLastDeploy === undefined) return [];
+  return parseAccepted(textAtLastDeploy, sources.acceptedChanges).resources;
 }
 
 /** Removes the differences that do not matter: content hashes, and characters that CloudFormation does not return. */
