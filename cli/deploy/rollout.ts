@@ -24,7 +24,7 @@ import {
 import { ROUTER_BOOT_MS } from './log-routers.ts';
 import { type Archive, dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { rollBack } from './rollback.ts';
-import { afterMigrations } from './schema.ts';
+import { afterMigrations, fullyMigrated } from './schema.ts';
 import { versionOf } from './source-version.ts';
 import { deployStacks, waitForRefreshes } from './stack-operations.ts';
 import type { Survey } from './survey.ts';
@@ -93,11 +93,13 @@ async function runVerifyStep(
   { kind, region }: { readonly kind: Action['kind']; readonly region: string },
   baseline: Health | undefined,
 ): Promise<readonly string[]> {
-  // `verify-sync` tests a new storage node. A rollback would not remove it, so no failure counts as a regression.
-  const failures = await verifyRegion(context, region, kind === 'verify' ? baseline : undefined);
-  // The region's `verify` step compares the log routers with the baseline. Without one, they must all become healthy.
-  if (baseline !== undefined) return failures;
-  return [...failures, ...(await checkRouters(context, region, ROUTER_BOOT_MS))];
+  // A rollback would not remove a new storage node, so `verify-sync` runs without a baseline and cannot cause one.
+  const baselineForRollback = kind === 'verify' ? baseline : undefined;
+  const smokeTestFailures = await verifyRegion(context, region, baselineForRollback);
+  // In a region with a baseline, the `verify` step has compared the log routers with it. In any other region, all log
+  // routers must become healthy.
+  const routerFailures = baseline === undefined ? await checkRouters(context, region, ROUTER_BOOT_MS) : [];
+  return [...smokeTestFailures, ...routerFailures];
 }
 
 async function startRollout(context: Context, survey: Survey): Promise<Rollout> {
@@ -132,20 +134,27 @@ async function findBaseline(context: Context, survey: Survey, region: string): P
   const { record, sources, planInput, deployed } = survey;
   const unfinished = record.value.rollout;
   const recorded = unfinished?.baseline[region];
-  if (unfinished === undefined || recorded === undefined || runsRelease(region, deployed, unfinished.from)) {
+  // A region that still runs the rollback target has not received the unfinished release, so it can be measured again.
+  const needsRecordedBaseline = recorded !== undefined && !runsRelease(region, deployed, unfinished?.from);
+  if (!needsRecordedBaseline) {
     // A deploy that changes no stack cannot cause a regression, so it needs no baseline.
     return planInput.changed.length > 0 ? readHealth(context, region) : undefined;
   }
 
-  const isRerun = unfinished.release === fingerprintOf(sources.stacks);
+  const isRerun = unfinished?.release === fingerprintOf(sources.stacks);
   if (isRerun) return recorded;
 
-  const health = await readHealth(context, region);
-  // If the unfinished deploy did not replace the release, a rollback would restore the one that runs now.
-  if (unfinished.from === undefined) return health;
-  // These sources are a fix for the unfinished release, so they must pass what passed before it. Only the alarms are
-  // taken as they are now, because those that the unfinished release has set off take minutes to clear.
-  return { ...health, checks: recorded.checks, unhealthyRouters: recorded.unhealthyRouters };
+  // This is a different release, such as a fix. It must be as healthy as the one that a rollback would restore.
+  const healthNow = await readHealth(context, region);
+  // If the unfinished deploy has kept the release, a rollback would restore the one that runs now.
+  if (unfinished?.from === undefined) return healthNow;
+  // Otherwise it would restore the one that ran when the baseline was recorded.
+  return {
+    checks: recorded.checks,
+    unhealthyRouters: recorded.unhealthyRouters,
+    // Alarms take minutes to clear, so those that the unfinished release has set off must not count against the fix.
+    quietAlarms: healthNow.quietAlarms,
+  };
 }
 
 /** Whether a region's deployed stacks are those of an archived release. */
@@ -165,16 +174,15 @@ async function finishRollout(
   const { current, previous, stackId } = record.value;
   const release = fingerprintOf(stacks);
   const newestFirst = [rollbackTarget, current, previous];
-  // A box's migrations are recorded before its deploy, so the record may list some that never ran. A box refuses any
-  // migration that it does not know, so a healthy one has exactly those of these sources.
+  // A box's schema cannot be read from here, and the record may list migrations of a failed deploy that never ran. A
+  // box does not start on a newer schema, so a healthy box has exactly the schema of these sources.
   const isHealthyBox = isHealthy && 'oneMachine' in environment.shape;
-  const boxSchema = afterMigrations({ store: 'sqlite', applied: 0, required: 0 });
   await record.update({
     stackId: stackId ?? dataStackId((await findStacks(environment.name, servingRegionsIn(stacks))).stacks),
     current: { ...versionOf(sources), schema, stacks },
     previous: newestFirst.find((archive) => archive && fingerprintOf(archive.stacks) !== release),
     rollout: isHealthy ? undefined : rolloutWithoutRelease(),
-    ...(isHealthyBox ? { schema: boxSchema } : {}),
+    ...(isHealthyBox ? { schema: fullyMigrated('sqlite') } : {}),
     acceptedChanges,
   });
 }
@@ -245,8 +253,13 @@ async function deployAndVerifyOnError(
     const baseline = record.value.rollout?.baseline[region];
     if (baseline === undefined) throw error;
     await context.assertLockHeld();
-    const verdict = await verifyRegion(context, region, baseline).catch((verifyError: unknown) => verifyError);
-    throw verdict instanceof BadRelease ? verdict : error;
+    try {
+      await verifyRegion(context, region, baseline);
+    } catch (verifyError) {
+      // BadRelease causes a rollback. Any other error would only hide why the deploy failed.
+      if (verifyError instanceof BadRelease) throw verifyError;
+    }
+    throw error;
   }
 }
 

@@ -71,6 +71,12 @@ export function afterMigrations({ store, applied, required }: SchemaState): Sche
   };
 }
 
+/** Returns the state of a store that has all migrations of these sources, and no others. */
+export function fullyMigrated(store: Store): SchemaState {
+  const emptyStore = { store, applied: 0, required: 0 };
+  return afterMigrations(emptyStore);
+}
+
 /** Reads the state through a tunnel. @throws Error if the store is unreachable, or MySQL has no schema. */
 export async function readSchema(environment: Environment, store: RemoteStore): Promise<SchemaState> {
   await using cleanup = new AsyncDisposableStack();
