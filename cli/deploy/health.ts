@@ -67,8 +67,11 @@ export async function readHealth(context: Context, region: string): Promise<Heal
  * @throws BadRelease for a new failure. Error if the smoke test could not run.
  */
 export async function verifyRegion(context: Context, region: string, before?: Health): Promise<readonly string[]> {
-  const isBooting = before === undefined || 'oneMachine' in context.environment.shape;
-  const checks = await smokeTest(context, region, isBooting ? BOOT_TIMEOUT_MS : 0);
+  // When CloudFormation replaces a cluster's instances, it waits until the new ones are healthy. It does not wait for
+  // the health of a box's new instance, or of a region's first instances.
+  const isBox = 'oneMachine' in context.environment.shape;
+  const mayBeBooting = isBox || before === undefined;
+  const checks = await smokeTest(context, region, mayBeBooting ? BOOT_TIMEOUT_MS : 0);
   const regressions = before === undefined ? [] : findRegressions(before.checks, checks);
   if (regressions.length > 0)
     throw new BadRelease(`the smoke test failed in ${region}: ${regressions.map(checkText).join('; ')}`);
@@ -99,9 +102,10 @@ export async function reportUnchanged(
   const notes: string[] = [];
   for (const region of regions) {
     const checks = await context.reporter.step(`smoke-test ${region}`, () => smokeTest(context, region, 0));
-    const problems = listProblems(checks).map((problem) => `${region}: ${problem}`);
-    if (hasFailure(checks)) failures.push(...problems);
-    else notes.push(...problems.map((problem) => `repeat the smoke test, which could not finish in ${problem}`));
+    for (const problem of listProblems(checks)) {
+      if (isInconclusive(checks)) notes.push(`repeat the smoke test, which could not finish in ${region}: ${problem}`);
+      else failures.push(`${region}: ${problem}`);
+    }
     failures.push(...(await checkRouters(context, region)));
   }
   if (failures.length > 0)
@@ -129,7 +133,10 @@ function routersText(unhealthy: number): string {
   return unhealthy === 1 ? '1 log router is not healthy' : `${unhealthy} log routers are not healthy`;
 }
 
-/** The roles of earlier versions may lack the permission. */
+/**
+ * Returns an error handler that only warns. Checking the log routers needs `elasticloadbalancing:DescribeTargetHealth`,
+ * which the operator's or CI's IAM role may lack if it was set up for an earlier version of this package.
+ */
 function warnAboutRouters({ reporter }: Context): (error: unknown) => undefined {
   return (error) => void reporter.log(`warning: cannot check the log routers: ${explain(error)}`);
 }
@@ -149,10 +156,12 @@ export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[
 /** In a region that was already failing, only a check that used to pass counts against the release. */
 function findRegressions(before: Checks, after: Checks): Checks {
   const usedToPass = (name: string) => before.some((check) => check.name === name && check.verdict === 'passed');
+  const wasHealthy = !hasFailure(before);
   return after.filter(({ name, verdict }) => {
-    // If the test user cannot be created, all later checks are skipped too, and the release would pass untested.
-    if (verdict === 'skipped') return name === 'create account' && usedToPass(name);
-    return verdict === 'failed' && (!hasFailure(before) || usedToPass(name));
+    if (verdict === 'failed') return wasHealthy || usedToPass(name);
+    // One skipped check counts too. Without a test account, most other checks cannot run, so the release is untested.
+    const hasNoTestAccount = name === 'create account' && verdict === 'skipped';
+    return hasNoTestAccount && usedToPass(name);
   });
 }
 
@@ -189,20 +198,26 @@ async function smokeTest(
 ): Promise<Checks> {
   const bootDeadline = services.clock.now() + bootTimeoutMs;
   let combined: Checks = [];
-  let attemptsSinceBoot = 0;
-  for (let attempt = 1; ; attempt++) {
+  const attempts: Checks[] = [];
+  for (;;) {
     const { checks } = await services.runSmokeTest(environment, region);
     const [problem] = listProblems(checks);
     if (problem === undefined) return checks;
     combined = keepEarlierFailures(checks, combined);
-    // If only static content has a problem, the services are up, and the rest of the boot timeout would be wasted.
-    const hasBooted = listProblems(withoutStaticChecks(checks)).length === 0;
-    attemptsSinceBoot = hasBooted ? attemptsSinceBoot + 1 : 0;
-    if (attemptsSinceBoot >= SMOKE_ATTEMPTS) return combined;
-    if (attempt >= SMOKE_ATTEMPTS && services.clock.now() >= bootDeadline) return combined;
-    reporter.log(`${region}, attempt ${attempt}: ${problem}`);
+    attempts.push(checks);
+    if (attempts.length >= SMOKE_ATTEMPTS) {
+      // If the services were up in all recent attempts, waiting for the rest of the boot timeout would not help.
+      const hasBooted = attempts.slice(-SMOKE_ATTEMPTS).every(areServicesUp);
+      if (hasBooted || services.clock.now() >= bootDeadline) return combined;
+    }
+    reporter.log(`${region}, attempt ${attempts.length}: ${problem}`);
     await services.clock.sleep(RETRY_MS);
   }
+}
+
+/** Whether the checks found no problem except in static content. */
+function areServicesUp(checks: Checks): boolean {
+  return listProblems(withoutStaticChecks(checks)).length === 0;
 }
 
 /**
