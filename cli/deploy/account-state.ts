@@ -6,7 +6,7 @@ import { storeInUse } from '../topology/stores.ts';
 import type { Context } from './context.ts';
 import { type DeployedStack, isInProgress, isUnusable } from './deployed-stacks.ts';
 import { type FoundStacks, findStacks, requireTags, searchOtherRegions } from './environment-stacks.ts';
-import { type DeployRecord, openRecord, type RecordStore } from './record.ts';
+import { type DeployRecord, isReplacingRelease, openRecord, type RecordStore } from './record.ts';
 import type { SchemaState } from './schema.ts';
 import { INSTANCE_LAYERS, updateFailure, waitUntilSettled } from './stack-operations.ts';
 
@@ -44,7 +44,7 @@ export async function readAccountState(
       INSTANCE_LAYERS.includes(layer) && status.startsWith('UPDATE_ROLLBACK') && busy.some((stack) => stack.id === id),
   );
   // The killed deploy would have rolled back at this point.
-  if (reverted !== undefined && rollout?.from !== undefined && rollout.rollbackCause === undefined)
+  if (reverted !== undefined && isReplacingRelease(rollout) && rollout.rollbackCause === undefined)
     await record.update({ rollout: { ...rollout, rollbackCause: updateFailure(reverted) } });
   return {
     deployed: stacks.filter(({ status }) => !isUnusable(status)),

@@ -9,7 +9,14 @@ import { isServingStack } from '../plan/stack-queue.ts';
 import { readRecordedImages } from '../project/recorded-images.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';
-import { type Archive, bootstrapName, type DeployRecord, haveSameImages, serviceImagesOf } from './record.ts';
+import {
+  type Archive,
+  bootstrapName,
+  type DeployRecord,
+  haveSameImages,
+  isReplacingRelease,
+  serviceImagesOf,
+} from './record.ts';
 import type { SchemaState, SchemaVersions, Store } from './schema.ts';
 import type { SourceVersion } from './source-version.ts';
 
@@ -80,7 +87,7 @@ export function deployedVersion(
   if (!deployed.some(isServingStack)) return undefined;
   // An unfinished deploy has replaced it at least in part.
   if (rollout?.sources !== undefined && rollout.rollbackCause === undefined) return rollout.sources;
-  if (rollout?.from !== undefined) return rollout.from;
+  if (isReplacingRelease(rollout)) return rollout.from;
   return current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed) ? current : {};
 }
 

@@ -46,6 +46,11 @@ export interface Rollout {
   readonly rollbackCause?: string | undefined;
 }
 
+/** A rollout that replaces a running release, and therefore has a rollback target. */
+interface ReleaseRollout extends Rollout {
+  readonly from: Archive;
+}
+
 export interface DeployRecord {
   /**
    * The {@link dataStackId} of the environment that this record describes. The record outlives a destroyed environment,
@@ -102,6 +107,11 @@ export function serviceImagesOf(stacks: readonly AssembledStack[]): readonly str
 
 export function haveSameImages(left: readonly AssembledStack[], right: readonly AssembledStack[]): boolean {
   return serviceImagesOf(left).join() === serviceImagesOf(right).join();
+}
+
+/** Whether an unfinished deploy is replacing a running release. `rollout.from` is then the rollback target. */
+export function isReplacingRelease(rollout: Rollout | undefined): rollout is ReleaseRollout {
+  return rollout?.from !== undefined;
 }
 
 /**

@@ -28,7 +28,14 @@ import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
 import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
-import { type Archive, type DeployRecord, haveSameImages, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
+import {
+  type Archive,
+  type DeployRecord,
+  haveSameImages,
+  isReplacingRelease,
+  rolloutWithoutRelease,
+  serviceImagesOf,
+} from './record.ts';
 import { planRollback, type RollbackPlan } from './rollback-plan.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
 import { cancelUpdate, deployStacks, makeDeployable } from './stack-operations.ts';
@@ -44,22 +51,24 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
   const { deployed, record } = state;
   const { rollout, current, rejected } = record.value;
   const isCurrent = current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed);
+  // A finished rollback sets `rejected`, and the next deploy clears it.
+  const isAlreadyRolledBack = rejected !== undefined && isCurrent && !isReplacingRelease(rollout);
   // Repeating a rollback must not go back another release.
-  if (rollout?.from === undefined && isCurrent && rejected !== undefined)
+  if (isAlreadyRolledBack)
     return reportUnchanged(context, state, 'was not changed, because its last release is already rolled back');
-  const target = findTarget(record.value, isCurrent);
-  const { stacks, obstacles } = await checkRollback(context, state, target);
+  const rollbackTarget = chooseRollbackTarget(record.value, isCurrent);
+  const { stacks, obstacles } = await checkRollback(context, state, rollbackTarget);
   if (obstacles.length > 0) throw new DeployRefused(impossible(obstacles));
-  const after = deployed.map((stack) => stacks.find(({ name }) => name === stack.name) ?? stack);
+  const after = withRestoredStacks(deployed, stacks);
   // During a rollout, the environment may run a mix of two releases. The plan prints `{}` as an unknown version.
-  const runningVersion = rollout?.from ? {} : deployedVersion(deployed, record.value);
+  const runningVersion = isReplacingRelease(rollout) ? {} : deployedVersion(deployed, record.value);
   context.reporter.plan({
-    releases: { deployed: runningVersion, next: target },
+    releases: { deployed: runningVersion, next: rollbackTarget },
     tasks: [],
     warnings: [
-      ...(rollout?.from === undefined ? ['No release is being rolled out, so this undoes one that had finished.'] : []),
+      ...(isReplacingRelease(rollout) ? [] : ['No release is being rolled out, so this undoes one that had finished.']),
       'Data, secrets and schema stay as they are.',
-      ...syncWarnings(deployed, target),
+      ...syncWarnings(deployed, rollbackTarget),
       ...findInterruptions({ before: deployed, after }).map(({ what, effect }) => `${what} ${effect}`),
     ],
     steps: [
@@ -70,48 +79,70 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
   if (context.options.plan) return { outcome: 'planned' };
   await confirm(context, 'Roll back');
   const cause = rollout?.rollbackCause ?? REQUESTED;
-  await recordRollbackStart(state, target, cause);
-  // Running updates are canceled, except those that an interrupted rollback has started. A stack shows its new template
-  // as soon as its update starts, so `stacks` omits the ones that are already being restored.
+  await recordRollbackStart(state, rollbackTarget, cause);
   const isResumed = rollout?.rollbackCause !== undefined;
-  const stacksToCancel = (isResumed ? stacks : deployed).filter(({ layer }) => RELEASE_LAYERS.includes(layer));
-  for (const stack of stacksToCancel) await cancelUpdate(context, stack);
+  if (isResumed) {
+    // Let the updates of the interrupted rollback finish. A stack that it is updating already reports the archived
+    // template, so that stack is not among the `stacks` to restore.
+    await cancelReleaseUpdates(context, stacks);
+  } else {
+    await cancelReleaseUpdates(context, deployed);
+  }
   await rollBack(context, cause);
   // A `cause` makes the command exit with 1, which is right only if the operator asked for a deploy.
   return context.options.rollback ? { outcome: 'rolled-back' } : { outcome: 'rolled-back', cause };
+}
+
+/** Cancels the running updates of those stacks that belong to the release. */
+async function cancelReleaseUpdates(context: Context, stacks: readonly AssembledStack[]): Promise<void> {
+  for (const stack of stacks) if (RELEASE_LAYERS.includes(stack.layer)) await cancelUpdate(context, stack);
+}
+
+/** Returns all of the environment's stacks as they are after the rollback. */
+function withRestoredStacks(
+  deployed: readonly AssembledStack[],
+  restored: readonly AssembledStack[],
+): readonly AssembledStack[] {
+  return deployed.map((stack) => restored.find(({ name }) => name === stack.name) ?? stack);
 }
 
 /**
  * Records the rollback, so that a rerun can resume it. `rollBack` undoes the recorded rollout, so a release that had
  * finished deploying is recorded as a rollout again.
  */
-async function recordRollbackStart({ deployed, record }: AccountState, target: Archive, cause: string): Promise<void> {
+async function recordRollbackStart(
+  { deployed, record }: AccountState,
+  rollbackTarget: Archive,
+  cause: string,
+): Promise<void> {
   const rollout = record.value.rollout ?? rolloutWithoutRelease();
-  const release = rollout.from === undefined ? fingerprintOf(deployed) : rollout.release;
-  const images = new Set([...rollout.images, ...serviceImagesOf([...deployed, ...target.stacks])]);
-  await record.update({ rollout: { ...rollout, release, images: [...images], from: target, rollbackCause: cause } });
+  const releaseToUndo = isReplacingRelease(rollout) ? rollout.release : fingerprintOf(deployed);
+  const images = new Set([...rollout.images, ...serviceImagesOf([...deployed, ...rollbackTarget.stacks])]);
+  await record.update({
+    rollout: { ...rollout, release: releaseToUndo, images: [...images], from: rollbackTarget, rollbackCause: cause },
+  });
 }
 
-function syncWarnings(deployed: readonly AssembledStack[], target: Archive): readonly string[] {
-  if (syncNodeIn(deployed) === syncNodeIn(target.stacks)) return [];
+function syncWarnings(deployed: readonly AssembledStack[], rollbackTarget: Archive): readonly string[] {
+  if (syncNodeIn(deployed) === syncNodeIn(rollbackTarget.stacks)) return [];
   return [
     'Sync storage stays, with its users and data. Until the next deploy, deleting an account does not delete its Sync data.',
   ];
 }
 
 /** @param isCurrent whether the environment runs what the last finished deploy left. */
-function findTarget({ rollout, current, previous }: DeployRecord, isCurrent: boolean): Archive {
-  if (rollout?.from !== undefined) return rollout.from;
-  // A rollout has a baseline only if it changes a running environment. This one has no rollback target, so its change
-  // is outside the release, for example to the network. Going back a release would not undo that.
-  const hasUnfinishedChange = Object.keys(rollout?.baseline ?? {}).length > 0;
-  if (hasUnfinishedChange)
+function chooseRollbackTarget({ rollout, current, previous }: DeployRecord, isCurrent: boolean): Archive {
+  if (isReplacingRelease(rollout)) return rollout.from;
+  // An unfinished deploy may be changing something else, such as the network. Going back a release would not undo that.
+  // Its health baseline tells such a deploy from a first deploy or a placeholder rollout, which have none.
+  const isChangingOtherStacks = Object.keys(rollout?.baseline ?? {}).length > 0;
+  if (isChangingOtherStacks)
     throw new DeployRefused('the unfinished deploy did not change the release. Revert its change, and deploy that');
   // After a plain `cdk deploy`, the last release that this command deployed is the previous one.
-  const target = isCurrent ? previous : current;
-  if (target === undefined)
+  const rollbackTarget = isCurrent ? previous : current;
+  if (rollbackTarget === undefined)
     throw new DeployRefused('no previous release is archived. Check out its commit, and deploy that');
-  return target;
+  return rollbackTarget;
 }
 
 /** Undoes the deploy that the record describes. @throws Error if that is impossible, or does not restore service. */
@@ -120,9 +151,9 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   const state = await readAccountState(context, { waitForStacks: true });
   const { deployed, record } = state;
   const { rollout, previous } = record.value;
-  if (rollout?.from === undefined) throw new Error('the release did not change, so there is nothing to roll back');
-  const { from, release } = rollout;
-  const { stacks, obstacles } = await checkRollback(context, state, from);
+  if (!isReplacingRelease(rollout)) throw new Error('the release did not change, so there is nothing to roll back');
+  const rollbackTarget = rollout.from;
+  const { stacks, obstacles } = await checkRollback(context, state, rollbackTarget);
   if (obstacles.length > 0) throw new Error(impossible(obstacles));
   await record.update({ rollout: { ...rollout, rollbackCause: cause } });
   const assembly = join(context.workFolder, 'rollback');
@@ -133,33 +164,34 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   }
   // After a failed rollback, CloudFormation shows the old template although the resources do not match it.
   for (const stack of deployed) if (RELEASE_LAYERS.includes(stack.layer)) await makeDeployable(context, stack);
-  const restored = deployed.map((stack) => stacks.find(({ name }) => name === stack.name) ?? stack);
+  const isPreviousRestored = previous && fingerprintOf(previous.stacks) === fingerprintOf(rollbackTarget.stacks);
   await record.update({
-    current: { ...from, stacks: restored },
-    previous: previous && fingerprintOf(previous.stacks) !== fingerprintOf(from.stacks) ? previous : undefined,
+    current: { ...rollbackTarget, stacks: withRestoredStacks(deployed, stacks) },
+    previous: isPreviousRestored ? undefined : previous,
     // A store that the release added still needs its `cluster init`.
     rollout: rollout.newStores.length > 0 ? rolloutWithoutRelease(rollout.newStores) : undefined,
-    rejected: { release, cause },
+    rejected: { release: rollout.release, cause },
   });
   await reporter.step('smoke-test the restored release', async () => {
     const failures: string[] = [];
     for (const region of servingRegionsIn(deployed)) {
       if (!isSelectedForSmokeTest(context, region)) continue;
       failures.push(...(await verifyRegion(context, region)));
-      if (rollout.baseline[region]?.unhealthyRouters === 0)
-        failures.push(...(await checkRouters(context, region, ROUTER_BOOT_MS)));
+      // The rollback is not expected to repair log routers that were unhealthy before the deploy.
+      const wereAllRoutersHealthy = rollout.baseline[region]?.unhealthyRouters === 0;
+      if (wereAllRoutersHealthy) failures.push(...(await checkRouters(context, region, ROUTER_BOOT_MS)));
     }
     if (failures.length > 0)
       throw new Error(`the previous release is restored, but it fails the smoke test: ${failures.join('; ')}`);
   });
 }
 
-async function checkRollback(context: Context, state: AccountState, target: Archive): Promise<RollbackPlan> {
+async function checkRollback(context: Context, state: AccountState, rollbackTarget: Archive): Promise<RollbackPlan> {
   const { deployed, record } = state;
   const observed = await observeSchema(context, recordedSchema(deployed, record.value));
   const schema = { ...observed.schema, required: requiredSchemaVersion(state, observed) };
-  const syncSchema = await syncSchemaForRollback(context, state, target.stacks);
-  const restorable = await withRequiredBoundary(context, deployed, target);
+  const syncSchema = await syncSchemaForRollback(context, state, rollbackTarget.stacks);
+  const restorable = await withRequiredBoundary(context, deployed, rollbackTarget);
   const { stacks, obstacles } = planRollback(deployed, restorable, schema, syncSchema);
   return { stacks, obstacles: [...obstacles, ...(await findDeletedImages(stacks))] };
 }
@@ -170,8 +202,7 @@ async function checkRollback(context: Context, state: AccountState, target: Arch
  */
 function requiredSchemaVersion({ deployed, record }: AccountState, { schema, isReachable }: ObservedSchema): number {
   const { current, rollout } = record.value;
-  const isDuringRollout = rollout?.from !== undefined;
-  if (isDuringRollout) return schema.required;
+  if (isReplacingRelease(rollout)) return schema.required;
 
   // A box migrates when it starts, also after `cdk deploy` has given it a new image.
   if (schema.store === 'sqlite' && !haveSameImages(current?.stacks ?? [], deployed))
@@ -189,15 +220,15 @@ function requiredSchemaVersion({ deployed, record }: AccountState, { schema, isR
 async function withRequiredBoundary(
   { environment: { account } }: Context,
   deployed: readonly AssembledStack[],
-  target: Archive,
+  rollbackTarget: Archive,
 ): Promise<Archive> {
   const removesBoundary =
-    rolesByBoundary(deployed).bounded.length > 0 && rolesByBoundary(target.stacks).unbounded.length > 0;
-  if (!removesBoundary || !requiresBoundary(await readPolicy(deployPolicyArn(account)))) return target;
-  const stacks = structuredClone(target.stacks);
+    rolesByBoundary(deployed).bounded.length > 0 && rolesByBoundary(rollbackTarget.stacks).unbounded.length > 0;
+  if (!removesBoundary || !requiresBoundary(await readPolicy(deployPolicyArn(account)))) return rollbackTarget;
+  const stacks = structuredClone(rollbackTarget.stacks);
   for (const { resource } of rolesByBoundary(stacks).unbounded)
     Object.assign(resource.Properties ?? {}, { PermissionsBoundary: boundaryArn(account) });
-  return { ...target, stacks };
+  return { ...rollbackTarget, stacks };
 }
 
 /** An operator may have deleted old AMIs. A box is not affected, because its stack bakes the image again. */

@@ -22,7 +22,14 @@ import {
   verifyRegion,
 } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
-import { type Archive, dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
+import {
+  type Archive,
+  dataStackId,
+  isReplacingRelease,
+  type Rollout,
+  rolloutWithoutRelease,
+  serviceImagesOf,
+} from './record.ts';
 import { rollBack } from './rollback.ts';
 import { afterMigrations, fullyMigrated } from './schema.ts';
 import { versionOf } from './source-version.ts';
@@ -147,7 +154,7 @@ async function findBaseline(context: Context, survey: Survey, region: string): P
   // This is a different release, such as a fix. It must be as healthy as the one that a rollback would restore.
   const healthNow = await readHealth(context, region);
   // If the unfinished deploy has kept the release, a rollback would restore the one that runs now.
-  if (unfinished?.from === undefined) return healthNow;
+  if (!isReplacingRelease(unfinished)) return healthNow;
   // Otherwise it would restore the one that ran when the baseline was recorded.
   return {
     checks: recorded.checks,

@@ -18,7 +18,7 @@ import { archiveOfDeployed, fingerprintOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
 import { requireTags } from './environment-stacks.ts';
-import { type Archive, type DeployRecord, haveSameImages } from './record.ts';
+import { type Archive, type DeployRecord, haveSameImages, isReplacingRelease } from './record.ts';
 import type { SchemaState } from './schema.ts';
 import { type Downgrade, findDowngrade, type SourceVersion } from './source-version.ts';
 import type { Sources } from './sources.ts';
@@ -141,7 +141,7 @@ function findRollbackTarget(
 ): Archive | undefined {
   const { current, previous, rollout } = record.value;
   // An unfinished rollout keeps its target, because the deployed stacks may be a mix of two releases by now.
-  if (rollout?.from !== undefined) return rollout.from;
+  if (isReplacingRelease(rollout)) return rollout.from;
   const replacesRelease = !store.isFirstDeploy && fingerprintOf(deployed) !== fingerprintOf(sources.stacks);
   if (!replacesRelease) return undefined;
   const releaseOfSources: Archive = { schema: sources.schema, stacks: sources.stacks };
