@@ -23,9 +23,11 @@ export function findObjections(survey: Survey, options: DeployOptions): readonly
 
   const older = options.allowOlder ? undefined : olderObjection(survey);
   const manual = manualObjection(survey);
-  // The manual steps are withheld if the sources are older, as they are after a decisive objection. Printing them would
-  // invite the operator to deploy a refused change by hand.
-  if (manual !== undefined) return [older ?? manual];
+  if (manual !== undefined) {
+    // `manual` lists commands that apply the change by hand. Do not offer them for a downgrade that is refused.
+    if (older !== undefined) return [older];
+    return [manual];
+  }
 
   return [
     apiRuleObjection(survey, options),
@@ -85,12 +87,16 @@ function manualObjection({ steps, planInput }: Survey): string | undefined {
   const manual = steps.filter((step) => step.action.kind === 'manual' || removesRegion(step, planInput));
   if (manual.length === 0) return undefined;
   const titles = manual.map(({ title }) => title).join('; ');
-  // If another account bakes the images, the plan has a manual step instead of a `bake` step. If that is the only
-  // manual step, the operator runs just that one, and this command can do the rest.
-  const bakesInOtherAccount = planInput.bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
-  const stepsToPrint = bakesInOtherAccount && manual.length === 1 ? manual : steps;
+  // Usually, the operator has to run the whole plan by hand. After a manual bake, this command can run the rest.
+  const isBakeTheOnlyManualStep = manual.length === 1 && hasManualBake(steps, planInput);
+  const stepsToPrint = isBakeTheOnlyManualStep ? manual : steps;
   const script = [...scriptLines(stepsToPrint), `npx picl-idp deploy ${planInput.name}`];
   return message(`this change has steps that are left to an operator (${titles}). Run these in order:`, script);
+}
+
+/** Whether images must be baked in another account. The plan then has a `manual` step instead of a `bake` step. */
+function hasManualBake(steps: readonly Step[], { bakes }: PlanInput): boolean {
+  return bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
 }
 
 /**
@@ -133,10 +139,9 @@ function rejectedObjection({ record, sources }: Survey): string | undefined {
 function restartObjection({ steps, planInput }: Survey): string | undefined {
   const restarts = stepsOfKind(steps, 'restart');
   if (restarts.length === 0) return undefined;
-  // A Cassandra image is baked only for a region without a recorded one. Since nodes already run, this checkout
-  // must lack the record of an earlier bake.
-  const bakesCassandraImage = planInput.bakes.some(({ kinds }) => kinds.includes('ring'));
-  if (bakesCassandraImage)
+  // The nodes to restart already have an image. The plan bakes another only if this checkout has no record of one.
+  const lacksRecordedCassandraImage = planInput.bakes.some(({ kinds }) => kinds.includes('ring'));
+  if (lacksRecordedCassandraImage)
     return 'this checkout does not record the images of the running Cassandra nodes. See "The record of a bake" in docs/aws/deploy-from-ci.md';
   const script = [`npx picl-idp deploy ${planInput.name} --defer-restarts`, ...scriptLines(restarts)];
   return message(
