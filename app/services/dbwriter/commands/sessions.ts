@@ -33,13 +33,14 @@ export function createSessions(context: CommandContext): SessionCommands {
       const account = await raiseGenerationAfterRestore(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
       const serviceToNotify = reason === 'signin' ? service : undefined;
-      // A recovery key outlives the reset that used it, until the user is known to have the new password. A sign-in
-      // shows that, but a `password_check` does not. The reset page sends one after it lost the reset's response. If it
-      // loses this response too, the user may reset again, and needs the key to keep their data.
+      // After a password reset, the recovery key is kept until the user signs in with the new password. A
+      // `password_check` does not count, because the reset page sends it by itself after a lost response. The user may
+      // not know yet that the reset succeeded, and would lose their data in a second reset without the key.
       if (reason !== 'password_check') await removeUsedRecoveryKey(context, account, request);
-      const isPasswordOnly = openSecurity(account, context.keyring).secondFactor === undefined;
-      const keys = wantsKeys ? { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey, isPasswordOnly } : undefined;
-      if (!isPasswordOnly) {
+      const hasSecondFactor = openSecurity(account, context.keyring).secondFactor !== undefined;
+      const keyOptions = { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey, isPasswordOnly: !hasSecondFactor };
+      const keys = wantsKeys ? keyOptions : undefined;
+      if (hasSecondFactor) {
         const session = await issuePendingSession(context, { account, keys, service: serviceToNotify });
         return { outcome: 'pending-session', session };
       }
@@ -93,10 +94,13 @@ async function destroySession(
   }
   const target = await store.sessionWithAccount(storedId, request);
   if (target === undefined || target.token.uid !== account.uid) return { outcome: 'invalid-token' };
-  const wasAlreadyRevoked = target.token.deadAt !== null;
-  // Sign out a revoked target too, because the credentials that were issued from it may still be valid.
+  if (target.token.deadAt !== null) {
+    // The target is already revoked, but credentials that were issued from it may still be valid. Revoke those.
+    await signOutTarget(context, { token, account }, target.token);
+    return { outcome: 'invalid-token' };
+  }
   await signOutTarget(context, { token, account }, target.token);
-  return { outcome: wasAlreadyRevoked ? 'invalid-token' : 'destroyed' };
+  return { outcome: 'destroyed' };
 }
 
 async function fetchKeys(
@@ -154,7 +158,9 @@ export async function completePendingSession(
   }
   // Consume the pending token last, because the client needs it to retry after a failure.
   await store.takeOneTimeToken(kind, storedId, { deadAt: now() });
-  return existing === undefined || existing.token.deadAt === null;
+  // On a retry, the session that the first attempt stored may have been revoked in the meantime.
+  const isRevoked = existing !== undefined && existing.token.deadAt !== null;
+  return !isRevoked;
 }
 
 /** Makes room for a session, and tells the user if the device is new. @returns the events to store with the session */
