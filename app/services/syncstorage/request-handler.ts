@@ -36,7 +36,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     const { uid, validAt, owner } = user;
     const slot = admit(uid, (error) => abortRequest(reply, error, options.report));
     user.slot = slot;
-    const admitted: UserRequest = {
+    const userRequest: UserRequest = {
       uid,
       validAt,
       owner,
@@ -44,7 +44,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       // A streamed response also uses this, to read each further page.
       enqueue: (work) => runUserTask(uid, runUnlessEnded(request, slot, work)),
     };
-    const respond = () => admitted.enqueue(() => handleRoute(request, reply, admitted));
+    const respond = () => userRequest.enqueue(() => handleRoute(request, reply, userRequest));
     const sendError = (error: unknown) => void reply.send(error);
 
     const hasBody = method === 'PUT' || method === 'POST';
@@ -85,10 +85,13 @@ async function receiveBody(
   ended: Promise<StorageRefused>,
   { authenticate, collectGarbageIfNeeded, throttleBody }: RequestHandlerOptions,
 ): Promise<void> {
-  // Only a user's parallel uploads are throttled. Every upload needs a garbage collection check after each chunk, which
-  // the throttle includes.
-  if (slot.userHasOtherRequests()) throttleBody(request.raw);
-  else request.raw.on('data', collectGarbageIfNeeded);
+  if (slot.userHasOtherRequests()) {
+    // The throttle also calls `collectGarbageIfNeeded` after each chunk.
+    throttleBody(request.raw);
+  } else {
+    // A user's only upload is not throttled, because a slower upload is more likely to be evicted.
+    request.raw.on('data', collectGarbageIfNeeded);
+  }
   request.body = await readBody(request.raw, { slot, ended });
   // Authenticate again, to verify the payload hash.
   await authenticate(request);

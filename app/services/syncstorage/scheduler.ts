@@ -43,8 +43,8 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
 
   const releaseLock = (uid: number, workedMs: number) => {
     if (workedMs >= SLICE_MS) {
-      // The task ended without the pause that it was due. Hold the lock during that pause, so that the user's next task
-      // waits instead, even if it has not arrived yet.
+      // The task used up its time slice in its last step, so it was not paused. Keep the lock for the length of a
+      // pause. Otherwise a user could avoid all pauses by sending one such task after another.
       setTimeout(locks.release, pausePolicy.pauseMsAfter(workedMs), uid);
     } else if (locks.hasWaiters(uid)) {
       // Let the event loop serve other users between two tasks of this user.
@@ -83,9 +83,13 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
         const yieldedPromise = step.value;
         if (yieldedPromise === undefined && workedMs < SLICE_MS) continue;
         try {
-          // Unlike a pause, a yielded promise resumes the task regardless of the event loop budget. It may deliver rows
-          // from MySQL, which no memory limit counts until the task has turned them into a response.
-          await (yieldedPromise ?? pause(workedMs));
+          if (yieldedPromise === undefined) {
+            await pause(workedMs);
+          } else {
+            // Resume at once, without waiting for the event loop budget. The promise may deliver rows from MySQL, and
+            // the memory limit counts them only once the task has turned them into a response.
+            await yieldedPromise;
+          }
         } catch (error) {
           rejection = { error };
         }
