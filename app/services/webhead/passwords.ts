@@ -81,33 +81,39 @@ export async function withPassword<Result extends { outcome: string }>(
 ): Promise<{ result: Exclude<Result, PasswordRejection>; account: AccountRecord }> {
   const { authPW, signal, requester } = credentials;
   const account = await findAccount(service, credentials);
-  let { authSalt, verifierVersion }: HashParameters = account;
-  // `password-moved` means that the salt changed during hashing, so retry once. Take the new salt from the rejection,
-  // because a stale replica would return the old salt.
-  for (const isLastAttempt of [false, true]) {
+  const hashAndRun = async ({ authSalt, verifierVersion }: HashParameters): Promise<Result | PasswordRejection> => {
     throwIfResetRequired(authSalt, account);
     const password = await hashPassword(service, { authPW, authSalt, verifierVersion, signal, requester });
     const input = { uid: account.uid, email: account.normalizedEmail, typedEmail: credentials.email, password };
-    const result = await runCommand(input, account);
-    if (!isRejection(result)) return { result: result as Exclude<Result, PasswordRejection>, account };
-    if (result.outcome !== 'password-moved' || isLastAttempt) throw rejectionError(result, credentials, account);
-    ({ authSalt, verifierVersion } = result);
-  }
-  throw new RangeError('unreachable: the last attempt returns or throws');
+    return runCommand(input, account);
+  };
+
+  let result = await hashAndRun(account);
+  // `password-moved` means that the salt changed during hashing, so retry once. Take the new salt from the rejection,
+  // because a stale replica would return the old salt.
+  if (isRejection(result) && result.outcome === 'password-moved') result = await hashAndRun(result);
+  if (isRejection(result)) throw rejectionError(result, credentials, account);
+  return { result: result as Exclude<Result, PasswordRejection>, account };
 }
 
 async function findAccount(
   { reader }: WebheadService,
   { email, originalLoginEmail = email, requester }: PasswordCredentials,
 ): Promise<AccountRecord> {
-  const isSameAddress = normalizeEmail(originalLoginEmail) === normalizeEmail(email);
-  // Two spellings of one address can find different accounts, because older releases derived their lookup keys
-  // differently. A retry must find the same account as the first request, so prefer what the user typed. If the two
-  // addresses differ, the request fails, and the lookup only decides with which error.
-  const lookupEmail = isSameAddress ? originalLoginEmail : email;
-  const account = await findAccountByAddress(reader, lookupEmail, requester);
-  if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
-  if (!isSameAddress) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
+  const requireAccount = async (address: string): Promise<AccountRecord> => {
+    const found = await findAccountByAddress(reader, address, requester);
+    if (found === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
+    return found;
+  };
+
+  if (normalizeEmail(originalLoginEmail) !== normalizeEmail(email)) {
+    // UNKNOWN_ACCOUNT takes precedence.
+    await requireAccount(email);
+    throw serviceError('LOGIN_WITH_OTHER_EMAIL');
+  }
+  // Look up what the user typed, so that a retry with another spelling finds the same account as the first request.
+  // Older releases could create separate accounts for two spellings of one address.
+  const account = await requireAccount(originalLoginEmail);
   if (account.lockedAt !== null) throw serviceError('ACCOUNT_LOCKED');
   return account;
 }
