@@ -62,19 +62,16 @@ export interface DeadlineOptions {
  * started earlier never ends the wait.
  * @returns that value, or undefined after the deadline.
  */
-export function pollUntil<Result>(
+export async function pollUntil<Result>(
   { endsAt, pollEveryMs, now }: DeadlineOptions,
   check: () => Promise<Result | undefined>,
 ): Promise<Result | undefined> {
-  let remainingMs = 0;
-  const read = () => {
-    remainingMs = endsAt - now();
-    return check();
-  };
-  const isDone = (result: Result | undefined) => result !== undefined || remainingMs <= 0;
-  const intervalMs = () => Math.min(pollEveryMs, remainingMs);
-  // `isDone` enforces the deadline.
-  return poll({ timeoutMs: Number.POSITIVE_INFINITY, clock: { now, sleep }, intervalMs }, read, isDone);
+  for (;;) {
+    const remainingMs = endsAt - now();
+    const result = await check();
+    if (result !== undefined || remainingMs <= 0) return result;
+    await sleep(Math.min(pollEveryMs, remainingMs));
+  }
 }
 
 /**

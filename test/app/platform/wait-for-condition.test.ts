@@ -1,4 +1,4 @@
-/** Tests the shared polling loop. */
+/** Tests the shared polling loops. */
 
 import { expect, test } from '@jest/globals';
 import { poll, pollUntil } from '../../../app/platform/wait-for-condition.ts';
