@@ -48,7 +48,7 @@ export async function writeFileAtomically(path: string, text: string, options: A
   } finally {
     await rm(temporary, { force: true });
   }
-  await flushFolder(dirname(path));
+  await flushToDisk(dirname(path));
 }
 
 /**
@@ -61,23 +61,23 @@ export function replaceFileSync(path: string, create: (temporary: string) => voi
   rmSync(temporary, { force: true });
   try {
     create(temporary);
-    flushToDisk(temporary);
+    flushToDiskSync(temporary);
     renameSync(temporary, path);
   } catch (error) {
     rmSync(temporary, { force: true });
     throw error;
   }
-  flushToDisk(dirname(path));
+  flushToDiskSync(dirname(path));
 }
 
-/** Makes the folder's new and renamed entries survive a crash of the host. */
-export async function flushFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  await folder.sync().finally(() => folder.close());
+/** Makes the content of a file, or the new and renamed entries of a folder, survive a crash of the host. */
+export async function flushToDisk(path: string): Promise<void> {
+  const handle = await open(path, 'r');
+  await handle.sync().finally(() => handle.close());
 }
 
-/** Synchronously makes the content of a file, or the entries of a folder, durable. */
-export function flushToDisk(path: string): void {
+/** The synchronous version of {@link flushToDisk}. */
+export function flushToDiskSync(path: string): void {
   const descriptor = openSync(path, 'r');
   try {
     fsyncSync(descriptor);

@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { flushFolder } from '../../platform/atomic-file.ts';
+import { flushToDisk } from '../../platform/atomic-file.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
 import type { Log } from '../../platform/log.ts';
@@ -65,7 +65,7 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     history = { ...history, folder, backups };
     chownFromRoot(file, ownerOfFolder(folder));
     await rename(file, join(folder, backup.name));
-    await flushFolder(folder);
+    await flushToDisk(folder);
     present = [...present, backup];
     return backup;
   };

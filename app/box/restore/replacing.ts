@@ -31,7 +31,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { flushToDisk, replaceFileSync } from '../../platform/atomic-file.ts';
+import { flushToDiskSync, replaceFileSync } from '../../platform/atomic-file.ts';
 import { isRoot } from '../../platform/file-owner.ts';
 import { DATABASES, isLink, realPathOf, replacementMethod, SIDE_FILE_SUFFIXES } from './layout.ts';
 import { assertWritable, findServiceOwner, isReadOnly, makeFolder, type Owner, setOwner } from './ownership.ts';
@@ -59,7 +59,7 @@ export function startStaging(folder: string): string {
   for (const name of linkedDatabases(folder)) {
     const externalStaging = externalStagingPath(folder, name);
     makeFolder(externalStaging, owner);
-    flushToDisk(dirname(externalStaging));
+    flushToDiskSync(dirname(externalStaging));
     symlinkSync(join(externalStaging, name), join(staging, name));
   }
   return staging;
@@ -100,11 +100,11 @@ export function replaceData(folder: string, staging: string): readonly string[] 
     // the permissions to create them.
     const aside = dirname(replacedFilePath(staging, name));
     for (const parent of [aside, dirname(destination)]) makeFolder(parent, owner);
-    for (const path of [source, dirname(source), dirname(aside)]) flushToDisk(path);
+    for (const path of [source, dirname(source), dirname(aside)]) flushToDiskSync(path);
   }
-  flushToDisk(staging);
+  flushToDiskSync(staging);
   renameSync(staging, join(folder, READY_FOLDER));
-  flushToDisk(folder);
+  flushToDiskSync(folder);
   return installAll(folder);
 }
 
@@ -132,11 +132,11 @@ function installAll(folder: string): readonly string[] {
       if (!isLink(staged)) continue;
       externalReplacedFolders.push(...preserveReplacedFiles(dirname(source), `${destination}.${suffix}`));
       rmSync(staged);
-      flushToDisk(readyFolder);
+      flushToDiskSync(readyFolder);
     }
     const localReplacedFolders = preserveReplacedFiles(readyFolder, join(folder, suffix));
     rmSync(readyFolder, { recursive: true });
-    flushToDisk(folder);
+    flushToDiskSync(folder);
     discardStaging(folder);
     return [...localReplacedFolders, ...externalReplacedFolders];
   } catch (cause) {
@@ -159,7 +159,7 @@ function install({ source, destination, aside }: Record<'source' | 'destination'
   }
   if (!isAlreadyMovedAside && existsSync(destination)) (isInPlace ? copyAtomically : move)(destination, aside);
   // The old write-ahead log must be gone from the disk before the new database appears.
-  flushToDisk(dirname(destination));
+  flushToDiskSync(dirname(destination));
   (isInPlace ? moveInPlace : move)(source, destination);
 }
 
@@ -167,13 +167,13 @@ function install({ source, destination, aside }: Record<'source' | 'destination'
 function move(from: string, to: string): void {
   try {
     renameSync(from, to);
-    flushToDisk(dirname(to));
+    flushToDiskSync(dirname(to));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
     copyAtomically(from, to);
     rmSync(from);
   }
-  flushToDisk(dirname(from));
+  flushToDiskSync(dirname(from));
 }
 
 function copyAtomically(from: string, to: string): void {
@@ -200,7 +200,7 @@ function moveInPlace(from: string, to: string): void {
     closeSync(destination);
   }
   rmSync(from);
-  flushToDisk(dirname(from));
+  flushToDiskSync(dirname(from));
 }
 
 /** Moves the folder of replaced files out of the staging folder, unless it is empty. @returns its new path, if any */

@@ -16,7 +16,7 @@ import {
   refuseBrokenLink,
 } from '../../box/restore/layout.ts';
 import { isRestoreInterrupted } from '../../box/restore/replacing.ts';
-import { flushToDisk } from '../../platform/atomic-file.ts';
+import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
@@ -147,10 +147,10 @@ async function writeTarget(
 ): Promise<number> {
   const partialFile = join(workFolder, 'archive');
   await writeFile(partialFile, archive, { flag: 'wx', mode: 0o600 });
-  flushToDisk(partialFile);
+  flushToDiskSync(partialFile);
   checkTarget(target);
   await rename(partialFile, target);
-  flushToDisk(dirname(target));
+  flushToDiskSync(dirname(target));
   return (await stat(target)).size;
 }
 

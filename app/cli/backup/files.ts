@@ -7,7 +7,7 @@ import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { realPathOf } from '../../box/restore/layout.ts';
 import { assertWritable, findServiceOwner, setOwner } from '../../box/restore/ownership.ts';
-import { flushToDisk } from '../../platform/atomic-file.ts';
+import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { BACKUPS_FILE } from './manifest.ts';
@@ -120,5 +120,5 @@ export async function recordBackup(folder: string, id: string): Promise<void> {
   });
   if (!isNew) return;
   setOwner(findServiceOwner(folder), file);
-  flushToDisk(dirname(file));
+  flushToDiskSync(dirname(file));
 }
