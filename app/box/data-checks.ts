@@ -12,6 +12,7 @@ import { CASSANDRA_ROLES } from '../cassandra/admin/logins.ts';
 import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../domain/accounts/sealing.ts';
 import { ignoreMissing } from '../platform/file-errors.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
+import { secretFilePath } from '../platform/secrets.ts';
 import { countDecryptable } from '../services/dbwriter/decryption-check.ts';
 import { MIGRATIONS as RECORDS_MIGRATIONS } from '../services/syncstorage/store/database.ts';
 import { readClosedNotice } from '../storage/sql/dialect/sqlite.ts';
@@ -20,7 +21,7 @@ import { findLostLog } from '../storage/sqlite-damage.ts';
 import { isCorruptionError } from '../storage/sqlite-errors.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import type { FolderContents } from './external-accounts.ts';
-import { RESTORE_HINT, secretFilePath } from './folder-secrets.ts';
+import { RESTORE_HINT } from './folder-secrets.ts';
 
 /** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
 const SAMPLE_ACCOUNTS = 1000;

@@ -14,9 +14,9 @@ import {
 } from '../domain/assignments/signing-secret.ts';
 import { chownFromRoot, ownerOfFolder } from '../platform/file-owner.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
-import { readJsonSecret } from '../platform/secrets.ts';
+import { readJsonSecret, secretFilePath } from '../platform/secrets.ts';
 import { LockHeld, lockForWriting } from '../storage/sql/dialect/sqlite.ts';
-import { isPresent, openFolderSecrets, type SecretReferences, secretFilePath } from './folder-secrets.ts';
+import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
 import { OPERATORS_FILE, type OperatorsFile } from './operators-file.ts';
 import { completeRestore, OLD_NODE_SECRETS_MARKER } from './restore/replacing.ts';
 

@@ -9,7 +9,7 @@ import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
 import { httpUrl } from '../platform/config.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
-import { readJsonSecret } from '../platform/secrets.ts';
+import { readJsonSecret, secretFilePath } from '../platform/secrets.ts';
 import { type DataFolder, DataFolderInvalid } from './data-folder.ts';
 import { MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
 
@@ -94,7 +94,7 @@ export async function bindFolderToAccounts(
       `${folder} was created ${describeAccounts(secret.accountsHost)}, and cannot be used ${describeAccounts(accountsHost)}: its users would lose their Sync data. Start it as before, or pass --data with an empty folder (in a container, use a new volume). Firefox then uploads its data again${ifLost}`,
     );
   }
-  const file = secrets.tokenSigning.slice('file:'.length);
+  const file = secretFilePath(secrets.tokenSigning);
   await writeSecretFile(file, JSON.stringify({ ...secret, accountsHost }), { replace: true });
 }
 

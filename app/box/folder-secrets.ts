@@ -62,11 +62,6 @@ const SECRETS = {
 /** The `file:` reference to each secret, for use in the services' settings. */
 export type SecretReferences = Readonly<Record<keyof typeof SECRETS, string>>;
 
-/** Returns the path in a `file:` reference. */
-export function secretFilePath(reference: string): string {
-  return reference.slice('file:'.length);
-}
-
 /**
  * Validates the secrets in a folder, and creates missing secrets if that is safe. Nothing is created if any secret has
  * a problem.

@@ -12,7 +12,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { signingSecretSchema, withMovedNodeSecrets } from '../domain/assignments/signing-secret.ts';
 import type { Log } from '../platform/log.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
-import { readJsonSecret } from '../platform/secrets.ts';
+import { readJsonSecret, secretFilePath } from '../platform/secrets.ts';
 import { retry } from '../platform/wait-for-condition.ts';
 import { addPendingAddress, deleteOtherAddresses } from '../services/syncstorage/store/addresses.ts';
 import type { NodeRecord } from '../storage/assignment-ports.ts';
@@ -135,7 +135,7 @@ async function moveBuiltInNode(store: Store, { data, node, capacity, log }: Node
   const secret = await readJsonSecret(reference, signingSecretSchema);
   const updatedSecret = withMovedNodeSecrets(secret, { to: node, addresses });
   if (updatedSecret !== secret)
-    await writeSecretFile(reference.slice('file:'.length), JSON.stringify(updatedSecret), { replace: true });
+    await writeSecretFile(secretFilePath(reference), JSON.stringify(updatedSecret), { replace: true });
   const capacityOf = (oldNode: NodeRecord) =>
     oldNode.capacity === DEVELOPMENT_CAPACITY && oldNode.node.startsWith('http:')
       ? (capacity ?? oldNode.capacity)

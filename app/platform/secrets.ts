@@ -28,8 +28,13 @@ const PREVIOUS = 'AWSPREVIOUS';
  */
 export async function readSecret(reference: string): Promise<string> {
   return reference.startsWith('file:')
-    ? readSecretFile(reference.slice('file:'.length))
+    ? readSecretFile(secretFilePath(reference))
     : readFromSecretsManager(reference, CURRENT);
+}
+
+/** Returns the path in a `file:` reference. */
+export function secretFilePath(reference: string): string {
+  return reference.slice('file:'.length);
 }
 
 /** Returns the path of the file that holds a secret's previous version. */
@@ -41,7 +46,7 @@ export function previousSecretFile(path: string): string {
 async function readPreviousSecret(reference: string): Promise<string | undefined> {
   try {
     return reference.startsWith('file:')
-      ? await readSecretFile(previousSecretFile(reference.slice('file:'.length)))
+      ? await readSecretFile(previousSecretFile(secretFilePath(reference)))
       : await readFromSecretsManager(reference, PREVIOUS);
   } catch (error) {
     const { name, code } = ((error as Error).cause ?? {}) as { readonly name?: string; readonly code?: string };

@@ -6,7 +6,7 @@ import { datedSecrets } from '../../domain/assignments/node-secrets.ts';
 import { nodeCopyOf, type SigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { isAwsError, timeoutOptions, withClient } from '../../platform/aws.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
 
 const FILE_PREFIX = 'file:';
 const SECRETS_MANAGER_PREFIX = 'secretsmanager:';
@@ -85,7 +85,7 @@ async function updateNodeCopy(signingReference: string, node: string, secret: Si
 async function writeSigningSecret(reference: string, secret: SigningSecret): Promise<void> {
   const text = JSON.stringify(secret);
   if (reference.startsWith(FILE_PREFIX)) {
-    await writeSecretFile(reference.slice(FILE_PREFIX.length), text, { replace: true });
+    await writeSecretFile(secretFilePath(reference), text, { replace: true });
     return;
   }
   const { PutSecretValueCommand, SecretsManagerClient } = (await import('@aws-sdk/client-secrets-manager')).default;
