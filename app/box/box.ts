@@ -56,7 +56,7 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
   const request = { parameters, environment };
   const config = loadBoxConfig(request, startedBy);
   const preparation = await prepareStart(config);
-  const { effectiveConfig, data, keyring, certificate, ports, isStoragePortTaken, storageHistory } = preparation;
+  const { effectiveConfig, certificate, ports, isStoragePortTaken, storageHistory } = preparation;
 
   const output = await openOutput(config.BOX_DATA_FOLDER);
   logPreparation(config, preparation, output.log);
@@ -68,23 +68,19 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
 
   const authorityFile = certificate?.authorityFile;
   const context: StartContext = {
+    ...preparation,
     config: effectiveConfig,
-    data,
-    ports,
     output,
     release,
-    certificate,
     environment,
-    keyring,
     ca: authorityFile === undefined ? undefined : readFileSync(authorityFile, 'utf8'),
-    isStoragePortTaken,
   };
   const { plan, backups, admin, mysqlUsersByNode } = await startServices(context);
 
   const storageBefore = { ...storageHistory, usersByNode: mysqlUsersByNode ?? storageHistory.usersByNode };
-  const outcome = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
+  const startupState = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
   // The warnings are about what the operator has set, so they get `config` and not `effectiveConfig`.
-  for (const warning of startWarnings(request, config, outcome)) output.log.warn(warning);
+  for (const warning of startWarnings(request, config, startupState)) output.log.warn(warning);
 
   await awaitRoles(plan, context, preparation.chownNewFiles);
   await applyStorageCapacity(plan, context, storageHistory);

@@ -9,7 +9,7 @@ import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
 import { localUrlHost } from '../platform/addresses.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK } from './listening.ts';
-import type { RequestedPort } from './ports.ts';
+import { NO_PORT, type RequestedPort } from './ports.ts';
 import type { StorageHistory } from './storage-history.ts';
 
 /** The default port of storage servers. A development box directs its users to it. */
@@ -79,25 +79,25 @@ function loopbackPort(address: string): number | undefined {
 /**
  * In development, configures the program that occupies the storage port as an external storage node. Users then keep
  * their node assignment, and find their data again once the box starts with the port free.
- * @param allocatedPort the port allocated to the storage service, or 0 if none
+ * @param allocatedPort the port allocated to the storage service, or `NO_PORT`
  */
 export function withFallbackStorageNode(
   config: BoxConfig,
   requested: RequestedPort | undefined,
   allocatedPort: number,
 ): BoxConfig {
-  const isTaken = allocatedPort === 0 && typeof requested === 'object' && 'ifFree' in requested;
+  const isTaken = allocatedPort === NO_PORT && typeof requested === 'object' && 'ifFree' in requested;
   return isTaken && !config.BOX_PRODUCTION ? { ...config, BOX_STORAGE_NODE: loopbackUrl(requested.ifFree) } : config;
 }
 
 /**
  * Returns the storage node to assign to users, or undefined if the operator manages the nodes.
- * @param port the port of the built-in storage service, or 0 if it is disabled
+ * @param port the port of the built-in storage service, or `NO_PORT` if it is disabled
  */
 export function resolveStorageNode(config: BoxConfig, port: number): string | undefined {
   const { BOX_PRODUCTION: production, BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokenUrl } = config;
   if (node !== undefined) return node;
-  if (port === 0) return production ? undefined : DEFAULT_STORAGE_NODE;
+  if (port === NO_PORT) return production ? undefined : DEFAULT_STORAGE_NODE;
   return url ?? (production ? tokenUrl : (config.BOX_URL ?? loopbackUrl(port)));
 }
 

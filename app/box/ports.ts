@@ -11,6 +11,9 @@ const BUSY_PORT_TIMEOUT_MS = 2000;
 const RETRY_INTERVAL_MS = 50;
 const PORTS_END = 65_536;
 
+/** The result of `findPorts` if it has allocated no port. In a request, 0 asks for any free port instead. */
+export const NO_PORT = 0;
+
 export interface BoxPorts {
   readonly webhead: number;
   readonly mailHttp: number;
@@ -18,7 +21,7 @@ export interface BoxPorts {
   readonly dbwriter: number;
   readonly keysigner: number;
   readonly tokenserver: number;
-  /** 0 if the storage service is disabled. */
+  /** `NO_PORT` if the storage service is disabled. */
   readonly syncstorage: number;
 }
 
@@ -41,8 +44,8 @@ const RANDOM_PORTS_END = 28_000;
 const RESERVED_MS = 120_000;
 
 /**
- * Finds a free port for each request. The result is 0 for an undefined request or a busy optional port. Ports stay
- * bound until all are found, so none is returned twice.
+ * Finds a free port for each request. The result is `NO_PORT` for an undefined request or a busy optional port. Ports
+ * stay bound until all are found, so none is returned twice.
  * @param hosts the address to bind for each port; defaults to loopback.
  * @throws PortTaken
  */
@@ -58,7 +61,7 @@ export async function findPorts<Name extends string>(
       const server = await bindRequested(request, host);
       if (server !== undefined) boundServers.push(server);
       const address = server?.address();
-      allocated.push([name, typeof address === 'object' ? (address?.port ?? 0) : 0]);
+      allocated.push([name, typeof address === 'object' ? (address?.port ?? NO_PORT) : NO_PORT]);
     }
     return Object.fromEntries(allocated) as Record<Name, number>;
   } finally {

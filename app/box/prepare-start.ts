@@ -22,12 +22,10 @@ import { DataFolderInvalid, ensureStorageNodeSecret, type OpenedDataFolder, open
 import { bindFolderToAccounts } from './external-accounts.ts';
 import { listenHostOf } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { type BoxPorts, findPorts, type RequestedPort } from './ports.ts';
+import { type BoxPorts, findPorts, NO_PORT, type RequestedPort } from './ports.ts';
 import { readStorageHistory, type StorageHistory } from './storage-history.ts';
 
-/** As a request, 0 asks for any free port. As a result of `findPorts`, it means that no port was allocated. */
 const ANY_FREE_PORT = 0;
-const NO_PORT = 0;
 
 export type AllPorts = BoxPorts & BoxCassandraPorts & { readonly metrics: number };
 
@@ -89,11 +87,11 @@ export async function prepareStart(config: BoxConfig): Promise<Preparation> {
   // whether there are users, so mysql/start.ts makes this check after it connects.
   if (store !== 'mysql') await bindFolderToAccounts(config, data, () => readFolderContents(data));
 
-  const hasBuiltInStorage = ports.syncstorage !== NO_PORT;
-  const isStoragePortTaken = portRequests.syncstorage !== undefined && !hasBuiltInStorage;
+  const hasStoragePort = ports.syncstorage !== NO_PORT;
+  const isStoragePortTaken = portRequests.syncstorage !== undefined && !hasStoragePort;
   const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
   const storageNode = resolveStorageNode(effectiveConfig, ports.syncstorage);
-  await ensureStorageNodeSecret(data, storageNode, { isOwn: hasBuiltInStorage, addresses: storageHistory.addresses });
+  await ensureStorageNodeSecret(data, storageNode, { isOwn: hasStoragePort, addresses: storageHistory.addresses });
 
   return {
     effectiveConfig,

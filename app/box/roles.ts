@@ -14,7 +14,7 @@ import type { ExternalAccounts } from './external-accounts-files.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
 import { hasMailSink, mailSinkSettings } from './mail-settings.ts';
 import type { LocalStorage } from './node-secrets/local-storage.ts';
-import type { BoxPorts } from './ports.ts';
+import { type BoxPorts, NO_PORT } from './ports.ts';
 import {
   dbwriterSettings,
   keysignerSettings,
@@ -102,7 +102,7 @@ export function planBox(config: BoxConfig, options: PlanOptions): BoxPlan {
   const externalAccounts =
     accounts === undefined || tokenEndpoint === undefined ? undefined : { accounts, tokensUrl: tokenEndpoint };
 
-  const hasBuiltInStorage = ports.syncstorage !== 0 && storageNode !== undefined;
+  const hasBuiltInStorage = ports.syncstorage !== NO_PORT && storageNode !== undefined;
   const builtInStorage = hasBuiltInStorage
     ? { node: storageNode, origin: localUrls.syncstorage, authorityFile: certificate?.authorityFile }
     : undefined;

@@ -15,27 +15,28 @@ import {
   usesEnvironmentVariables,
   withOptionNames,
 } from './options.ts';
+import { NO_PORT } from './ports.ts';
 import type { BoxPlan } from './roles.ts';
 import type { StorageHistory } from './storage-history.ts';
 
 /** The URLs and ports that the box ended up with, and the state of its storage before this start. */
-interface StartOutcome extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'storageNode'> {
+interface StartupState extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'storageNode'> {
   /** Whether the storage service could not start because its port is in use. */
   readonly isStoragePortTaken: boolean;
-  /** The port of the storage service, or 0 if it is disabled. */
+  /** The port of the storage service, or `NO_PORT` if it is disabled. */
   readonly storagePort: number;
   readonly storageBefore: Pick<StorageHistory, 'hasRecords' | 'addresses' | 'usersByNode'>;
 }
 
 /** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
-export function startWarnings(request: StartRequest, config: BoxConfig, outcome: StartOutcome): readonly string[] {
-  const warnings = collectWarnings(config, outcome);
+export function startWarnings(request: StartRequest, config: BoxConfig, state: StartupState): readonly string[] {
+  const warnings = collectWarnings(config, state);
   const named = usesEnvironmentVariables(request) ? warnings : warnings.map(withOptionNames);
   return [...named, ...ignoredSettingWarnings(request)];
 }
 
-function collectWarnings(config: BoxConfig, outcome: StartOutcome): readonly string[] {
-  const { publicUrl, tokenEndpoint } = outcome;
+function collectWarnings(config: BoxConfig, state: StartupState): readonly string[] {
+  const { publicUrl, tokenEndpoint } = state;
   return [
     ...(isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined
       ? [
@@ -59,7 +60,7 @@ function collectWarnings(config: BoxConfig, outcome: StartOutcome): readonly str
     ...openInboxWarnings(config),
     ...(tokenEndpoint === undefined
       ? noTokenServerWarnings(config)
-      : [...storageWarnings(config, outcome), ...lostDataWarnings(outcome)]),
+      : [...storageWarnings(config, state), ...lostDataWarnings(state)]),
   ];
 }
 
@@ -99,8 +100,8 @@ function noTokenServerWarnings(config: BoxConfig): readonly string[] {
 }
 
 /** Warns if users cannot reach the storage service. */
-function storageWarnings(config: BoxConfig, outcome: StartOutcome): readonly string[] {
-  const { publicUrl, tokenEndpoint = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = outcome;
+function storageWarnings(config: BoxConfig, state: StartupState): readonly string[] {
+  const { publicUrl, tokenEndpoint = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = state;
   const hasRemoteUsers = ![publicUrl, tokenEndpoint].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
   const consequence =
     node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
@@ -118,8 +119,8 @@ function storageWarnings(config: BoxConfig, outcome: StartOutcome): readonly str
 }
 
 /** Warns if a new, empty storage service has taken over the address of an external one. */
-function lostDataWarnings({ storagePort, storageBefore, storageNode }: StartOutcome): readonly string[] {
-  if (storagePort === 0) return [];
+function lostDataWarnings({ storagePort, storageBefore, storageNode }: StartupState): readonly string[] {
+  if (storagePort === NO_PORT) return [];
   const isTakenOver = !storageBefore.hasRecords && storageNode === DEFAULT_STORAGE_NODE;
   return [
     ...(isTakenOver && (storageBefore.usersByNode.get(DEFAULT_STORAGE_NODE) ?? 0) > 0
