@@ -1,8 +1,10 @@
 /** Simulates an environment's nightly teardown, including imports that block a deletion. */
 
-import { DAY_MINUTES, HOUR_MINUTES } from '../../../app/platform/durations.ts';
+import { DAY_HOURS, HOUR_MINUTES } from '../../../app/platform/durations.ts';
 import { type AssembledStack, asObject, resourcesOf } from '../../../cli/topology/assembly.ts';
 import type { StackReference } from './stack-graph.ts';
+
+const DAY_MINUTES = DAY_HOURS * HOUR_MINUTES;
 
 export interface DeletionAttempt {
   /** The stack that owns the schedule. Deleting it cancels its remaining attempts. */

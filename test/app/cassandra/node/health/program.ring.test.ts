@@ -13,7 +13,6 @@ import {
   jmxExec,
   type ManagementClient,
 } from '../../../../../app/cassandra/node/management/client.ts';
-import { SECOND_MS } from '../../../../../app/platform/durations.ts';
 import type { TestNode } from '../../../../../tools/prove/cluster/plan.ts';
 import type { TestCluster } from '../../../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/prove/cluster/use-cluster.ts';
@@ -287,7 +286,7 @@ describeRing('the health service', () => {
         const endsAt = Date.now() + NOTICED_MS_MAX;
         while ((await stateOf(other)) !== 'DN') {
           if (Date.now() > endsAt) throw new Error(`${other.name} is paused but was not marked down`);
-          await sleep(SECOND_MS);
+          await sleep(1000);
         }
         expect((await unwell()).status).toBe(200);
       } finally {
