@@ -5,8 +5,8 @@
  * waits in a queue until a connection is free, and is settled by the service's first response, by a failure that cannot
  * be retried, or by its deadline.
  *
- * A request that was never sent can always move to another address. A request that was sent is repeated only if it is
- * idempotent: after a failure, or in parallel if its response is slow (hedging).
+ * A request that was never sent can always move to another address. A retry is different: it repeats a request that was
+ * already sent. Only idempotent requests are retried: after a failure, or in parallel if a response is slow (hedging).
  */
 
 import type { Dispatcher } from 'undici';
@@ -35,7 +35,7 @@ interface SchedulerOptions {
   readonly hedgeAfterMs: number;
   /** An address that has a pending request is probed once it has been silent for this time. */
   readonly probeAfterMs: number;
-  /** Called whenever a request that was already sent is sent again. */
+  /** Called whenever a retry is queued. */
   readonly onRetry: (() => void) | undefined;
 }
 
@@ -72,8 +72,8 @@ export class RequestScheduler {
   readonly #retryBudget: RetryBudget;
   /** The calls that wait for their first attempt. A Set keeps them in order, and can remove an expired call cheaply. */
   readonly #newCalls = new Set<Call>();
-  /** The calls that wait for a further attempt. They start before the new calls, because they are older. */
-  readonly #callsToRetry = new Set<Call>();
+  /** The calls that wait to be moved or retried. They start before the new calls, because they are older. */
+  readonly #requeuedCalls = new Set<Call>();
   readonly #inFlight = new Set<Attempt>();
   /** One timer checks all attempts in flight. It stops while the pool is idle. */
   #checkTimer: NodeJS.Timeout | undefined;
@@ -105,22 +105,22 @@ export class RequestScheduler {
 
   /** Starts as many queued calls as possible. Call it whenever a connection or an address may have become available. */
   startQueuedCalls(): void {
-    const haveAllRetriesStarted = this.#drainQueue(this.#callsToRetry);
-    if (haveAllRetriesStarted) this.#drainQueue(this.#newCalls);
+    const haveAllRequeuedStarted = this.#drainQueue(this.#requeuedCalls);
+    if (haveAllRequeuedStarted) this.#drainQueue(this.#newCalls);
   }
 
   /**
-   * Moves in-flight requests off a failed address. A request that was already sent and cannot be resent stays until its
-   * deadline, because its response may still arrive.
+   * Moves in-flight requests off a failed address. A request that was already sent and cannot be retried stays until
+   * its deadline, because its response may still arrive.
    */
   failOver(failedAddress: Address): void {
     for (const attempt of this.#inFlight) {
       const { call, address, exchange } = attempt;
       if (address !== failedAddress || !this.#addresses.hasHealthy(call.triedAddresses)) continue;
       if (!exchange.wasSent) {
-        this.#callsToRetry.add(call);
+        this.#requeuedCalls.add(call);
         this.#cancelAttempt(attempt);
-      } else if (this.#tryQueueResend(call)) {
+      } else if (this.#tryQueueRetry(call)) {
         this.#cancelAttempt(attempt);
       }
     }
@@ -136,7 +136,7 @@ export class RequestScheduler {
     this.#isClosed = true;
     clearInterval(this.#checkTimer);
     const callsInFlight = Array.from(this.#inFlight, (attempt) => attempt.call);
-    const pendingCalls = [...this.#newCalls, ...this.#callsToRetry, ...callsInFlight];
+    const pendingCalls = [...this.#newCalls, ...this.#requeuedCalls, ...callsInFlight];
     for (const call of pendingCalls) this.#settle(call, this.#closedError());
   }
 
@@ -154,9 +154,9 @@ export class RequestScheduler {
 
   /** @returns undefined if the call must wait for a probe or a DNS lookup. */
   #chooseAddress({ request, triedAddresses }: Call): Address | undefined {
-    // DNS may have removed all untried addresses since a retry was queued. The tried ones are then allowed again.
+    // DNS may have removed all untried addresses since the call was requeued. The tried ones are then allowed again.
     if (triedAddresses.length > 0 && !this.#addresses.hasOther(triedAddresses)) triedAddresses.length = 0;
-    // A non-idempotent request cannot be resent, so it needs an address that has responded recently.
+    // A non-idempotent request cannot be retried, so it needs an address that has responded recently.
     const needsRecentResponse = !request.idempotent;
     return this.#addresses.choose(triedAddresses, needsRecentResponse);
   }
@@ -203,12 +203,12 @@ export class RequestScheduler {
 
     // The service has not seen an unsent request, so moving it is always safe and costs no retry budget.
     if (!exchange.wasSent && this.#addresses.hasOther(call.triedAddresses)) {
-      this.#callsToRetry.add(call);
+      this.#requeuedCalls.add(call);
       return;
     }
     // Another attempt of a hedged call may still succeed.
     if (call.attempts.size > 0) return;
-    if (!this.#tryQueueResend(call)) this.#settle(call, result);
+    if (!this.#tryQueueRetry(call)) this.#settle(call, result);
   }
 
   /** Probes the addresses that have gone silent, and hedges the calls that are slow. */
@@ -224,7 +224,7 @@ export class RequestScheduler {
       if (now - silentSince >= probeAfterMs) this.#addresses.suspect(address);
       // Hedge, because a healthy load balancer may have forwarded the request to a failed target. The earlier attempt
       // continues, in case the service is only slow.
-      if (now - call.lastAttemptAt >= hedgeAfterMs) this.#tryQueueResend(call);
+      if (now - call.lastAttemptAt >= hedgeAfterMs) this.#tryQueueRetry(call);
     }
     this.startQueuedCalls();
   }
@@ -242,12 +242,12 @@ export class RequestScheduler {
    * Queues a retry of a request that the service may have received, if that is safe and within the budget.
    * @returns whether a retry is queued
    */
-  #tryQueueResend(call: Call): boolean {
-    if (this.#callsToRetry.has(call)) return true;
+  #tryQueueRetry(call: Call): boolean {
+    if (this.#requeuedCalls.has(call)) return true;
     if (call.request.idempotent !== true || !this.#retryBudget.allowsRetry) return false;
     if (!this.#addresses.hasHealthy(call.triedAddresses)) return false;
     this.#retryBudget.recordRetry();
-    this.#callsToRetry.add(call);
+    this.#requeuedCalls.add(call);
     this.#options.onRetry?.();
     return true;
   }
@@ -256,7 +256,7 @@ export class RequestScheduler {
   #settle(call: Call, result: ExchangeResult): void {
     clearTimeout(call.deadlineTimer);
     this.#newCalls.delete(call);
-    this.#callsToRetry.delete(call);
+    this.#requeuedCalls.delete(call);
     for (const attempt of call.attempts) this.#cancelAttempt(attempt);
     if (isResponse(result)) call.resolve(result);
     else call.reject(result);
