@@ -3,7 +3,7 @@
 import { normalizeEmail } from '../../domain/accounts/email-address.ts';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { findAccountByAddress } from '../../storage/account-lookup.ts';
-import type { StretchedPassword } from '../../storage/commands/values.ts';
+import type { HashParameters, StretchedPassword } from '../../storage/commands/values.ts';
 import type { Requester } from '../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT } from '../../storage/records.ts';
 import type { WebheadService } from './service.ts';
@@ -28,9 +28,6 @@ interface PasswordCredentials {
   readonly signal: AbortSignal;
   readonly requester: Requester;
 }
-
-/** The salt and hashing scheme of a password. */
-type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordRejection =
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null | undefined }

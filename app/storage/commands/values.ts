@@ -35,6 +35,9 @@ export const stretchedPassword = z.strictObject({
 });
 export type StretchedPassword = z.infer<typeof stretchedPassword>;
 
+/** The salt and hashing scheme of a password. */
+export type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
+
 /** The input fields of a command that checks a password. Use together with `newer: TYPED_EMAIL_FIELDS`. */
 export const passwordInput = { uid, email, typedEmail, password: stretchedPassword } as const;
 

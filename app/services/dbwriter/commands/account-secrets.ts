@@ -10,7 +10,7 @@ import {
   sealWithKeyring,
 } from '../../../domain/accounts/sealing.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
-import type { StretchedPassword } from '../../../storage/commands/values.ts';
+import type { HashParameters, StretchedPassword } from '../../../storage/commands/values.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
 import type { TooManyGuesses } from '../limits/password-limits.ts';
@@ -81,9 +81,6 @@ export function sameCode(left: Hex, right: Hex): boolean {
   const rightBytes = Buffer.from(right, 'hex');
   return leftBytes.length === rightBytes.length && timingSafeEqual(leftBytes, rightBytes);
 }
-
-/** The salt and hashing scheme of an account's password. */
-type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordCheckResult =
   | { readonly outcome: 'correct-password'; readonly secrets: AccountSecrets }
