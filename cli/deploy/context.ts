@@ -54,6 +54,11 @@ export interface Context {
 
 export type Outcome = Pick<Result, 'outcome' | 'summary' | 'cause' | 'notes'>;
 
+/** Formats the message of an error or a refusal: a heading, followed by indented lines. */
+export function listMessage(heading: string, lines: readonly string[]): string {
+  return [heading, ...lines].join('\n  ');
+}
+
 /** The command stops before it changes a stack. The message says how to go on. */
 export class DeployRefused extends Error {
   override readonly name = 'DeployRefused';

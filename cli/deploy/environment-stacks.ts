@@ -17,7 +17,7 @@ import { REGIONS } from '../../regions/aws-facts.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { DeployRefused } from './context.ts';
+import { DeployRefused, listMessage } from './context.ts';
 import { type DeployedStack, isStackOf, isUnusable, readEnvironmentStacks } from './deployed-stacks.ts';
 
 export interface FoundStacks {
@@ -65,8 +65,8 @@ export function requireTags({ untagged }: Pick<FoundStacks, 'untagged'>, sources
       );
     }
   }
-  if (problems.length > 0)
-    throw new DeployRefused([`these stacks lack the tag ${ENVIRONMENT_TAG}:`, ...problems].join('\n  '));
+  if (problems.length === 0) return;
+  throw new DeployRefused(listMessage(`these stacks lack the tag ${ENVIRONMENT_TAG}:`, problems));
 }
 
 /** @throws DeployRefused if a stack that the sources do not declare is outside their {@link namedRegions}. */

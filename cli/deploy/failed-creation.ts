@@ -6,6 +6,7 @@ import { timeoutOptions } from '../../app/platform/aws.ts';
 import { deleteStacks, describeStack } from '../destroy/delete-stacks.ts';
 import { LEFTOVER_TYPES, type Leftover } from '../destroy/leftovers.ts';
 import { isRetained, isRetainedBakeLog } from '../topology/assembly.ts';
+import { listMessage } from './context.ts';
 import { readTemplate, withCloudFormation } from './deployed-stacks.ts';
 
 interface StackLocation {
@@ -41,7 +42,7 @@ export async function clearFailedCreation(stack: StackLocation, log: Log): Promi
   }
   if (steps.length > 0) {
     const problem = `${name} failed on its first creation, and left resources that may hold data. Nothing was deleted.`;
-    throw new Error([`${problem} Save what you need, run these commands, and deploy again:`, ...steps].join('\n  '));
+    throw new Error(listMessage(`${problem} Save what you need, run these commands, and deploy again:`, steps));
   }
   if (cleanups.length > 0) log(`${name}: clearing what the rollback left`);
   for (const cleanup of cleanups) await cleanup();

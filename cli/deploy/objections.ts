@@ -7,7 +7,7 @@ import { isPassing, judge } from '../guard/verdict.ts';
 import { type PlanInput, type Step, scriptLines, stepsOfKind, totalMinutes } from '../plan/step.ts';
 import { explainViolations } from '../topology/api-rules.ts';
 import { fingerprintOf } from './archive.ts';
-import type { Context, DeployOptions } from './context.ts';
+import { type Context, type DeployOptions, listMessage } from './context.ts';
 import { namedRegions } from './environment-stacks.ts';
 import { haveSameImages } from './record.ts';
 import { planRollback } from './rollback-plan.ts';
@@ -68,7 +68,8 @@ function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions):
   const withoutWorkaround = verdict.refusedByAws.filter(({ commands }) => commands === undefined);
   const remaining = { ...verdict, refusedByAws: withoutWorkaround };
   if (isPassing(remaining)) return undefined;
-  return message('the guard rejects this change to the deployed stacks.', findingLines(remaining));
+  // The findings end with an empty line.
+  return listMessage('the guard rejects this change to the deployed stacks.', findingLines(remaining)).trimEnd();
 }
 
 /** Checks the templates against rules that AWS's APIs would enforce only in the middle of the deploy. */
@@ -91,7 +92,7 @@ function manualObjection({ steps, planInput }: Survey): string | undefined {
   const isBakeTheOnlyManualStep = manual.length === 1 && hasManualBake(steps, planInput);
   const stepsToPrint = isBakeTheOnlyManualStep ? manual : steps;
   const script = [...scriptLines(stepsToPrint), `npx picl-idp deploy ${planInput.name}`];
-  return message(`this change has steps that are left to an operator (${titles}). Run these in order:`, script);
+  return listMessage(`this change has steps that are left to an operator (${titles}). Run these in order:`, script);
 }
 
 /** Whether images must be baked in another account. The plan then has a `manual` step instead of a `bake` step. */
@@ -144,7 +145,7 @@ function restartObjection({ steps, planInput }: Survey): string | undefined {
   if (lacksRecordedCassandraImage)
     return 'this checkout does not record the images of the running Cassandra nodes. See "The record of a bake" in docs/aws/deploy-from-ci.md';
   const script = [`npx picl-idp deploy ${planInput.name} --defer-restarts`, ...scriptLines(restarts)];
-  return message(
+  return listMessage(
     'this change needs a restart of Cassandra nodes, which is left to an operator. Run these in order:',
     script,
   );
@@ -153,12 +154,8 @@ function restartObjection({ steps, planInput }: Survey): string | undefined {
 function irreversibleObjection(survey: Survey): string | undefined {
   const obstacles = rollbackObstacles(survey);
   if (obstacles.length === 0) return undefined;
-  return message(
+  return listMessage(
     'this release could not be rolled back. Check your backups, then pass --allow-irreversible. In a rollback:',
     obstacles,
   );
-}
-
-function message(heading: string, lines: readonly string[]): string {
-  return [heading, ...lines].join('\n  ').trimEnd();
 }

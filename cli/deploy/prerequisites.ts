@@ -5,7 +5,7 @@ import type { Check, Finding, Verdict } from '../doctor/finding.ts';
 import { mailCheck } from '../doctor/mail.ts';
 import { isForeignStack } from '../doctor/name-conflicts.ts';
 import { titleOf } from '../doctor/titles.ts';
-import type { Context } from './context.ts';
+import { type Context, listMessage } from './context.ts';
 import type { Survey } from './survey.ts';
 
 type CheckName = keyof typeof PREREQUISITE_CHECKS;
@@ -63,8 +63,8 @@ export async function checkAccount(context: Context, survey: Survey, stage: 'pla
       else if (finding.verdict !== 'ok') warnings.push(describe(finding));
     }
   }
-  const lines = ['the account is not ready:', ...faults, 'If a check is wrong, pass --skip-check with its [name]'];
-  return { objections: faults.length === 0 ? [] : [lines.join('\n  ')], warnings };
+  const lines = [...faults, 'If a check is wrong, pass --skip-check with its [name]'];
+  return { objections: faults.length === 0 ? [] : [listMessage('the account is not ready:', lines)], warnings };
 }
 
 function run({ environment, services }: Context, { sources }: Survey, check: Check, { fix }: { fix: boolean }) {

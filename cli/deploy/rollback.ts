@@ -25,7 +25,7 @@ import {
 } from './account-state.ts';
 import { deployedVersion, fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
-import { type Context, DeployRefused, type Outcome } from './context.ts';
+import { type Context, DeployRefused, listMessage, type Outcome } from './context.ts';
 import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
 import {
@@ -249,5 +249,5 @@ async function findDeletedImages(stacks: readonly AssembledStack[]): Promise<rea
 }
 
 function impossible(obstacles: readonly string[]): string {
-  return ['a rollback is not safe, so deploy a fix instead:', ...obstacles].join('\n  ');
+  return listMessage('a rollback is not safe, so deploy a fix instead:', obstacles);
 }

@@ -9,7 +9,7 @@ import { runCli } from '../project/child.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodeIn } from '../topology/stores.ts';
 import { fingerprintOf } from './archive.ts';
-import { BadRelease, type Context, type Outcome } from './context.ts';
+import { BadRelease, type Context, listMessage, type Outcome } from './context.ts';
 import { isDeployed } from './deployed-stacks.ts';
 import { findStacks } from './environment-stacks.ts';
 import { deleteStack } from './failed-creation.ts';
@@ -88,7 +88,7 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
   if (failures.length === 0) return { outcome: 'deployed', notes };
   const heading =
     'all stacks are deployed, but these checks fail. They did not pass before, so nothing is rolled back:';
-  return { outcome: 'failed', cause: [heading, ...failures].join('\n  '), notes };
+  return { outcome: 'failed', cause: listMessage(heading, failures), notes };
 }
 
 /**
