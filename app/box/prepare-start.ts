@@ -1,6 +1,6 @@
 /**
- * The part of the startup of a box (the single-host deployment) that precedes all services. It locks and checks the
- * data folder, opens the HTTPS certificate and chooses the ports.
+ * The part of the startup of a box that precedes all services. It locks and checks the data folder, opens the HTTPS
+ * certificate and chooses the ports.
  */
 
 import { accessSync, constants } from 'node:fs';

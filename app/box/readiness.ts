@@ -1,4 +1,4 @@
-/** Waits until the services of a box (the single-host deployment) are ready, and records that in the data folder. */
+/** Waits until the services of a box are ready, and records that in the data folder. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { writeRecordsMarker } from './data-checks.ts';

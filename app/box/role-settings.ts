@@ -1,6 +1,6 @@
 /**
- * Builds the environment variables of each role (service) of a box (the single-host deployment). A setting that is not
- * listed here keeps the default from the service's `config.ts`.
+ * Builds the environment variables of each role (service) of a box. A setting that is not listed here keeps the default
+ * from the service's `config.ts`.
  */
 
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Starts the database server, services and background jobs of a box (the single-host deployment). */
+/** Starts the database server, services and background jobs of a box. */
 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';

@@ -107,7 +107,6 @@ interface NewRefreshTokenOptions extends Provenance {
   readonly token?: Hex | undefined;
 }
 
-/** Creates and stores a refresh token. */
 export async function issueRefreshToken(
   context: CommandContext,
   account: TokenOwner,
