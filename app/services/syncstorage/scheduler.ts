@@ -82,23 +82,23 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
         if (step.done === true) return step.value;
         const yieldedPromise = step.value;
         if (yieldedPromise === undefined && workedMs < SLICE_MS) continue;
-        try {
-          if (yieldedPromise === undefined) {
-            await pause(workedMs);
-          } else {
-            // Resume at once, without waiting for the event loop budget. The promise may deliver rows from MySQL, and
-            // the memory limit counts them only once the task has turned them into a response.
-            await yieldedPromise;
-          }
-        } catch (error) {
-          rejection = { error };
-        }
+        // Only a pause waits for the event loop budget. A yielded promise may deliver rows from MySQL, and the memory
+        // limit counts them only once the task has turned them into a response.
+        rejection = await rejectionOf(yieldedPromise ?? pause(workedMs));
         workedMs = 0;
       }
     } finally {
       releaseLock(uid, workedMs);
     }
   };
+}
+
+/** Waits until the promise settles. Resolves to undefined if it was fulfilled. */
+function rejectionOf(promise: Promise<unknown>): Promise<Rejection | undefined> {
+  return promise.then(
+    () => undefined,
+    (error: unknown) => ({ error }),
+  );
 }
 
 /** One FIFO mutex per user. */
