@@ -27,7 +27,8 @@ function updateSnapshots({ check }: { readonly check: boolean }): void {
   const existingPaths = filesBelow(SNAPSHOTS).map((path) => `${SNAPSHOTS}/${path}`);
   let isCurrent = true;
   for (const path of new Set([...wanted.keys(), ...existingPaths])) {
-    const [text, oldText] = [wanted.get(path), existsSync(path) ? readFileSync(path, 'utf8') : undefined];
+    const text = wanted.get(path);
+    const oldText = existsSync(path) ? readFileSync(path, 'utf8') : undefined;
     if (text === oldText) continue;
     isCurrent = false;
     console.log(`${changeLabel(oldText, text)} ${path.replace(`${SNAPSHOTS}/`, '')}`);

@@ -151,7 +151,8 @@ export function mixOfToday(population: Population = 'heavy', idleTimeoutSeconds 
     groups.reduce((sum, { devices, share }) => sum + devices * share * activityOf(devices, idleMinutes)[name], 0) /
     devicesPerUser;
   const expiries = (minutes: number) => Math.ceil((60 * ASSUMPTIONS.hoursRunning) / minutes);
-  const [syncs, syncTokens] = [mean('syncs'), expiries(MINUTES.syncToken)];
+  const syncs = mean('syncs');
+  const syncTokens = expiries(MINUTES.syncToken);
   return {
     devicesPerUser,
     peakToAverage: ASSUMPTIONS.peakToAverage,

@@ -288,7 +288,8 @@ describe('the folders of cli/ and app/', () => {
   const importedFolders = new Map<string, Set<string>>();
   for (const { path, imports } of sources)
     for (const imported of imports) {
-      const [from, to] = [folderOf(path), folderOf(imported)];
+      const from = folderOf(path);
+      const to = folderOf(imported);
       if (from && to && from !== to) importedFolders.set(from, (importedFolders.get(from) ?? new Set()).add(to));
     }
 

@@ -84,7 +84,8 @@ export async function prepareAccounts(plan: Plan, http: Http, prepare: Timed): P
   };
 
   const signUp: Accounts['signUp'] = async (timed) => {
-    const [email, authPW] = [`new-${randomBytes(10).toString('hex')}@loadtest.invalid`, randomAuthPW()];
+    const email = `new-${randomBytes(10).toString('hex')}@loadtest.invalid`;
+    const authPW = randomAuthPW();
     const request = { email, password: authPW, keys: true, ...(mailUrl === undefined ? { preVerified: true } : {}) };
     const session = await timed('sign-up', () => client.createAccount({ ...request, service: 'sync' }));
     const { uid, sessionToken } = session;

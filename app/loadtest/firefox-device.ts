@@ -38,7 +38,8 @@ export async function signInDevice(account: Account, { client }: Accounts, http:
       check(decodeJwt(token).sub === uid, 'the access token is for another account');
       return { authorization: `Bearer ${token}`, duration: expires_in };
     });
-  const [profileAccess, syncAccess] = [accessToken('profile'), accessToken(FIREFOX_SYNC.scope)];
+  const profileAccess = accessToken('profile');
+  const syncAccess = accessToken(FIREFOX_SYNC.scope);
   let storageUid: number | undefined;
   const syncToken = cachedToken(async () => {
     const { authorization } = await syncAccess.get();

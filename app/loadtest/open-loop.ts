@@ -97,7 +97,9 @@ export async function runScenario(
       const result = await send();
       const now = clock.now();
       recorder.succeeded(at, requestName, now - dueAt);
-      [at, dueAt, currentRequestName] = [now, now, name];
+      at = now;
+      dueAt = now;
+      currentRequestName = name;
       return result;
     });
     return true;

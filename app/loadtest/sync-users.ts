@@ -29,7 +29,8 @@ export function createAssertionFactory(
   issuerKey: AssertionKey,
   audience: string,
 ): (request: AssertionRequest) => string {
-  const [userKey, untrustedKey] = [createAssertionKey(), createAssertionKey()];
+  const userKey = createAssertionKey();
+  const untrustedKey = createAssertionKey();
   return ({ user, flaw, expiresAt }) => {
     const issuer = flaw === 'unreachable' ? UNREACHABLE_HOST : LOADTEST_HOST;
     const assertion = makeAssertion({

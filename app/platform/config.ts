@@ -287,7 +287,8 @@ export function createIssueReporter({ value, issues }: z.core.ParsePayload): Rep
 
 /** Checks that the TLS certificate and private key are either both set or both unset. */
 export function checkTlsFiles(role: string, settings: Readonly<Record<string, unknown>>, report: ReportIssue): void {
-  const [certificate, key] = [`${role}_TLS_CERTIFICATE_FILE`, `${role}_TLS_PRIVATE_KEY_FILE`];
+  const certificate = `${role}_TLS_CERTIFICATE_FILE`;
+  const key = `${role}_TLS_PRIVATE_KEY_FILE`;
   if ((settings[certificate] === undefined) !== (settings[key] === undefined))
     report(certificate, `must be set together with ${key}`);
 }

@@ -32,7 +32,8 @@ export async function findFileDamage(file: string): Promise<string | undefined> 
 export async function findLostLog(file: string): Promise<string | undefined> {
   const path = await realpath(file).catch(ignoreMissing);
   if (path === undefined) return undefined;
-  const [log, index] = [`${path}-wal`, `${path}-shm`];
+  const log = `${path}-wal`;
+  const index = `${path}-shm`;
   // Read the index first. SQLite flushes the log's header before the index counts any frame.
   if (!(await hasPendingFrames(index)) || (await startsWith(log, LOG_MAGIC))) return undefined;
   return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server and delete ${index}`;
@@ -51,7 +52,8 @@ export function lockExclusively(database: DatabaseSync): void {
 
 async function hasPendingFrames(indexFile: string): Promise<boolean> {
   const words = await readFileStart(indexFile, new Uint32Array(LOG_INDEX.words));
-  const [committed = 0, checkpointed = 0] = [words[LOG_INDEX.committedFrames], words[LOG_INDEX.checkpointedFrames]];
+  const committed = words[LOG_INDEX.committedFrames] ?? 0;
+  const checkpointed = words[LOG_INDEX.checkpointedFrames] ?? 0;
   return words[LOG_INDEX.version] === LOG_INDEX_VERSION && committed > checkpointed;
 }
 

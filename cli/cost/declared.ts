@@ -26,7 +26,8 @@ export function declaredSyncDatabase(
 ): (SyncDatabase & { readonly backupDays: number }) | undefined {
   const propertiesOf = (type: string) =>
     resources.find(({ stack, resource }) => stack.layer === 'syncdb' && resource.Type === type)?.resource.Properties;
-  const [cluster, instance] = [propertiesOf('AWS::RDS::DBCluster'), propertiesOf('AWS::RDS::DBInstance')];
+  const cluster = propertiesOf('AWS::RDS::DBCluster');
+  const instance = propertiesOf('AWS::RDS::DBInstance');
   if (cluster === undefined || instance === undefined) return undefined;
   const { MinCapacity: min, MaxCapacity: max } = asObject(cluster['ServerlessV2ScalingConfiguration']);
   return {

@@ -181,7 +181,8 @@ function internetLines(what: string, gb: number, earlierGb = 0): readonly CostLi
 }
 
 function storageBottlenecks(resources: readonly StackResource[], load: Load): readonly string[] {
-  const [database, volumeGib] = [declaredSyncDatabase(resources), declaredBoxVolumeGib(resources)];
+  const database = declaredSyncDatabase(resources);
+  const volumeGib = declaredBoxVolumeGib(resources);
   if (database !== undefined) return syncDatabaseBottlenecks(database, load);
   return volumeGib === undefined ? [] : boxBottlenecks(load, volumeGib);
 }
@@ -190,7 +191,8 @@ function findCheaperSyncDatabase(
   resources: readonly StackResource[],
   load: Load,
 ): EnvironmentCost['cheaperSyncDatabase'] {
-  const [declared, cheapest] = [declaredSyncDatabase(resources), cheapestSyncDatabase(load)];
+  const declared = declaredSyncDatabase(resources);
+  const cheapest = cheapestSyncDatabase(load);
   if (declared === undefined || cheapest === undefined) return undefined;
   const dollarsOf = (database: SyncDatabase) =>
     totalMonthlyCost(syncDatabaseLines(database, load, declared.backupDays));

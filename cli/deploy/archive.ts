@@ -111,7 +111,9 @@ export function writeAssembly(folder: string, stacks: readonly AssembledStack[])
   for (const stack of stacks) {
     const { name, account, region, template, tags, terminationProtection } = stack;
     const roleArn = (role: string) => `arn:aws:iam::${account}:role/${bootstrapName(role, stack)}`;
-    const [templateFile, assets, hash] = [`${name}.template.json`, `${name}.assets`, hashOf(template)];
+    const templateFile = `${name}.template.json`;
+    const assets = `${name}.assets`;
+    const hash = hashOf(template);
     const upload = { bucketName: bootstrapName('assets', stack), objectKey: `${hash}.json`, region };
     const destinations = { [region]: { ...upload, assumeRoleArn: roleArn('file-publishing-role') } };
     write(templateFile, template);

@@ -21,7 +21,8 @@ async function checkEscrow(environment: Environment): Promise<Result> {
   if (publicKey === undefined) return warning('if the keyring is lost, no backup can be decrypted', ESCROW_SETUP);
   using cleanup = new DisposableStack();
   const holder = await openSecretHolder(environment, cleanup);
-  const [versions, record] = [await holder.versions(), await readExportRecord(environment)];
+  const versions = await holder.versions();
+  const record = await readExportRecord(environment);
   if (record === undefined && versions.size === 0) return { verdict: 'cannot-tell', detail: 'not deployed yet' };
   const remedy = `npx picl-idp escrow export ${environment.name} FILE`;
   if (record === undefined) return fault('the secrets have never been exported', remedy);

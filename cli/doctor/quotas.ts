@@ -186,7 +186,8 @@ async function vcpusNeeded({ client, stacks }: QuotaContext): Promise<Need> {
   const vcpusOf = (type: string) => vcpus.get(type) ?? 0;
   const bakes = bakeTypes.reduce((sum, type) => sum + vcpusOf(type), 0);
   const peakVcpus = (sizeOf: (group: InstanceGroup) => number) => {
-    let [running, replacements] = [0, 0];
+    let running = 0;
+    let replacements = 0;
     for (const group of groups) {
       running += sizeOf(group) * vcpusOf(group.instanceType);
       replacements += extraDuringRefresh(group, sizeOf(group)) * vcpusOf(group.instanceType);

@@ -31,7 +31,8 @@ interface PlanInput extends ConflictOptions {
 }
 
 export function planImport(name: string, { escrowed, current, replace, keepExisting }: PlanInput): PlannedImport {
-  const [saved, own] = [escrowed.get(name), current.get(name)];
+  const saved = escrowed.get(name);
+  const own = current.get(name);
   if (own === undefined) return { name, state: saved === undefined ? 'empty' : 'imported', value: saved };
   if (saved === undefined) return { name, state: 'kept' };
   // `null` means that the value is not JSON, so even `--keep-existing` replaces it.

@@ -18,7 +18,8 @@ export interface Wave {
  * @returns undefined if the dependencies are circular.
  */
 export function deployOrder(stackSets: BeforeAfter): readonly Wave[] | undefined {
-  const [before, after] = [readReferences(stackSets.before), readReferences(stackSets.after)];
+  const before = readReferences(stackSets.before);
+  const after = readReferences(stackSets.after);
   const pending = new Map(
     [...stackSets.after, ...stackSets.before.filter(({ name }) => !after.has(name))]
       .filter(({ name }) => !isSameStack(before.get(name)?.stack, after.get(name)?.stack))

@@ -19,7 +19,8 @@ import { readReferences } from './stack-references.ts';
  */
 export function findExportRefusals(stackSets: BeforeAfter, losses: readonly Loss[]): readonly Refusal[] {
   const replaced = new Set(losses.filter(({ fate }) => fate === 'is replaced').map(({ resource }) => resource));
-  const [before, after] = [readReferences(stackSets.before), readReferences(stackSets.after)];
+  const before = readReferences(stackSets.before);
+  const after = readReferences(stackSets.after);
   return [...before.values()].flatMap((oldReferences): readonly Refusal[] => {
     const { name } = oldReferences.stack;
     const newExports = after.get(name)?.exports;

@@ -144,7 +144,8 @@ function runsAsOften(rule: Properties, other: Properties): boolean {
 
 /** Reports each deployed stack with data that a schedule will now delete. The stack's name accepts the loss. */
 function newScheduledDeletions({ before, after }: BeforeAfter): readonly Loss[] {
-  const [oldTargets, newTargets] = [scheduledDeletions(before), scheduledDeletions(after)];
+  const oldTargets = scheduledDeletions(before);
+  const newTargets = scheduledDeletions(after);
   return before
     .filter(({ name }) => newTargets.includes(`"${name}"`) && !oldTargets.includes(`"${name}"`))
     .filter((stack) => resourcesOf([stack]).some(({ resource }) => dataLostWith(resource.Type) !== undefined))

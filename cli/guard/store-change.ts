@@ -9,7 +9,8 @@ import type { Refusal } from './refusal.ts';
 
 /** @param stackSets the stacks of one environment. @returns undefined if its services keep their store. */
 export function storeChange({ before, after }: BeforeAfter): { from: StoreKind; to: StoreKind } | undefined {
-  const [from, to] = [storeInUse(before), storeInUse(after)];
+  const from = storeInUse(before);
+  const to = storeInUse(after);
   return from === undefined || to === undefined || from === to ? undefined : { from, to };
 }
 

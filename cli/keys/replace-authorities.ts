@@ -50,7 +50,8 @@ export async function runCaRotationStep(
   { json, output }: PrintOptions,
 ): Promise<number> {
   const { secrets, environment, startedBefore } = keys;
-  const [store, hosts] = [await keys.openStore(), cluster?.openHosts()];
+  const store = await keys.openStore();
+  const hosts = cluster?.openHosts();
   const written = new Set<DeclaredSecret>();
   try {
     await STEPS[name].run({

@@ -122,7 +122,8 @@ function withMigrations(release: KnownRelease | undefined, commit: string | unde
 /** Lists the migrations that an environment's services newly require. Returns none for a first deploy. */
 export function newMigrations({ before, after }: BeforeAfter, releases: ReleasesBeforeAfter): readonly string[] {
   const deployedImages = serviceImages(before).filter((image) => !isPlaceholderImage(image));
-  const [oldReleases, newReleases] = [deployedImages.map(releases.before), serviceImages(after).map(releases.after)];
+  const oldReleases = deployedImages.map(releases.before);
+  const newReleases = serviceImages(after).map(releases.after);
   if (oldReleases.length === 0) return [];
   const oldMigrations = new Set(oldReleases.flatMap(({ migrations }) => migrations ?? []));
   if (oldMigrations.size === 0 && newReleases.some(({ migrations = [] }) => migrations.length > 0))
@@ -153,10 +154,8 @@ export function withDefaults({ topology, releases }: TopologyWithReleases, other
   const groupsWithDefaults = topology.machines.map((group) => {
     const counterpart = otherGroups.get(group.key);
     if (counterpart === undefined) return group;
-    const [releaseSettings, otherSettings] = [
-      releases(group.imageId).settings,
-      other.releases(counterpart.imageId).settings,
-    ];
+    const releaseSettings = releases(group.imageId).settings;
+    const otherSettings = other.releases(counterpart.imageId).settings;
     const files = Object.entries(group.userData.files).map(([file, explicitSettings]) => {
       const isCompared = (name: string) =>
         otherSettings !== undefined || name in (counterpart.userData.files[file] ?? {});

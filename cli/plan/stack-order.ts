@@ -18,7 +18,8 @@ export interface StackOrder {
 
 /** @param pending the stacks that have no step yet. Lookups return only those that it holds at the time. */
 export function readStackOrder({ before, after }: BeforeAfter, pending: ReadonlySet<AssembledStack>): StackOrder {
-  const [oldReferences, newReferences] = [readReferences(before), readReferences(after)];
+  const oldReferences = readReferences(before);
+  const newReferences = readReferences(after);
   const pendingAmong = (names: readonly string[]) => [...pending].filter(({ name }) => names.includes(name));
   return {
     importersOf: ({ name }) => pendingAmong(importersOfRemovedExports(name, oldReferences, newReferences)),

@@ -74,15 +74,14 @@ function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost |
   const groups = new Set([...(before?.groups ?? []), ...(after?.groups ?? [])].map(({ group }) => group));
   return [...groups]
     .flatMap((group): readonly CostItem[] => {
-      const [oldLines, newLines] = [linesOf(before, group), linesOf(after, group)];
+      const oldLines = linesOf(before, group);
+      const newLines = linesOf(after, group);
       const hasEqualLine = (line: CostLine, others: readonly CostLine[]) =>
         others.some(
           (other) => other.what === line.what && Math.abs(monthlyCost(other) - monthlyCost(line)) < TOLERANCE_DOLLARS,
         );
-      const [removed, added] = [
-        oldLines.filter((line) => !hasEqualLine(line, newLines)),
-        newLines.filter((line) => !hasEqualLine(line, oldLines)),
-      ];
+      const removed = oldLines.filter((line) => !hasEqualLine(line, newLines));
+      const added = newLines.filter((line) => !hasEqualLine(line, oldLines));
       if (removed.length + added.length === 0) return [];
       // The label shows only the most expensive line. The totals include all lines.
       const labelFor = (lines: readonly CostLine[]) =>

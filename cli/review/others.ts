@@ -118,7 +118,8 @@ function changedStacks({ before, after }: Comparison): readonly LocatedDifferenc
   return after.flatMap((stack) => {
     const oldStack = before.find(({ name }) => name === stack.name);
     if (oldStack === undefined) return [];
-    const [oldFields, newFields] = [stackFields(oldStack), stackFields(stack)];
+    const oldFields = stackFields(oldStack);
+    const newFields = stackFields(stack);
     const name = `\`${stack.layer ?? stack.name}\``;
     return Object.keys({ ...oldFields, ...newFields }).flatMap((section): readonly LocatedDifference[] => {
       if (!NAMED_SECTIONS.includes(section))
@@ -128,7 +129,8 @@ function changedStacks({ before, after }: Comparison): readonly LocatedDifferenc
           name,
           stack,
         }));
-      const [from, to] = [asObject(oldFields[section]), asObject(newFields[section])];
+      const from = asObject(oldFields[section]);
+      const to = asObject(newFields[section]);
       return Object.keys({ ...from, ...to }).flatMap((entry) =>
         differences(from[entry], to[entry]).map((difference) => ({ ...difference, type: section, name: entry, stack })),
       );

@@ -34,7 +34,8 @@ const BACKEND_DEFAULT = 'memory';
 
 /** Compares an instance group's settings before and after. */
 export function diffSettings(before: ResolvedInstanceGroup, after: ResolvedInstanceGroup): readonly Setting[] {
-  const [oldFiles, newFiles] = [before.userData.files, after.userData.files];
+  const oldFiles = before.userData.files;
+  const newFiles = after.userData.files;
   return [...new Set([...Object.keys(oldFiles), ...Object.keys(newFiles)])].flatMap((file) => {
     const names = new Set([...Object.keys(oldFiles[file] ?? {}), ...Object.keys(newFiles[file] ?? {})]);
     return [...names]

@@ -70,7 +70,8 @@ function changesOfClone(base: string, folder: string): CodeAndPolicyChanges {
 }
 
 function changesOfPackage(base: string, folder: string): CodeAndPolicyChanges {
-  const [before, after] = [releaseSnapshotAt(base, folder), installedReleaseSnapshot()];
+  const before = releaseSnapshotAt(base, folder);
+  const after = installedReleaseSnapshot();
   const from = before === undefined ? 'unknown' : `${before.version} (${before.release})`;
   const packages = before?.release === after.release ? [] : [`picl-idp ${from} -> ${after.version} (${after.release})`];
   return {

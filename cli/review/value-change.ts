@@ -11,10 +11,8 @@ export function valueChange(from: string | undefined, to: string | undefined): s
   if (to === undefined) return `${formatValue(from)} is removed`;
   const [oldItems, newItems] = [from, to].map(parseList);
   if (oldItems === undefined || newItems === undefined) return `${formatValue(from)} -> ${formatValue(to)}`;
-  const [added, removed] = [
-    newItems.filter((item) => !oldItems.includes(item)),
-    oldItems.filter((item) => !newItems.includes(item)),
-  ];
+  const added = newItems.filter((item) => !oldItems.includes(item));
+  const removed = oldItems.filter((item) => !newItems.includes(item));
   if (added.length + removed.length === 0) return 'is reordered';
   const phrases = [
     ...(removed.length === 0 ? [] : [`removes ${removed.map(formatValue).join(', ')}`]),

@@ -9,7 +9,8 @@ export const ANY_IPV4 = '0.0.0.0/0';
 
 /** Whether `outer` contains all of `inner`. A bare address counts as a /32. */
 export function covers(outer: string, inner: string): boolean {
-  const [outerRange, innerRange] = [rangeOf(outer), rangeOf(inner)];
+  const outerRange = rangeOf(outer);
+  const innerRange = rangeOf(inner);
   return outerRange.first <= innerRange.first && innerRange.last <= outerRange.last;
 }
 

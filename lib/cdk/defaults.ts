@@ -46,7 +46,8 @@ export interface EnvironmentProps extends Omit<EnvironmentConfig, DerivedField> 
 type SesMail = Extract<EnvironmentConfig['mail'], { via: 'ses' }>;
 
 const BOX_BUDGET_DOLLARS = 50;
-const [NETWORK_MIN, NETWORK_MAX] = [100, 255];
+const NETWORK_MIN = 100;
+const NETWORK_MAX = 255;
 
 /**
  * No default depends on an order or on another environment, because a changed network replaces the resources in it.

@@ -58,7 +58,8 @@ function selectSettings(
   if (currentSchema === undefined) return { selected: settings, refusals: [] };
   const releaseSchema = release.settings[name];
   if (releaseSchema === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
-  const [currentDefaults, releaseDefaults] = [defaultsOf(currentSchema), defaultsOf(releaseSchema)];
+  const currentDefaults = defaultsOf(currentSchema);
+  const releaseDefaults = defaultsOf(releaseSchema);
   const isRequired = (setting: string) => releaseSchema[setting] === 'required';
   // The desired values are this checkout's defaults and settings, with two adjustments. An obsolete setting in
   // `forOlderReleases` is added if the release requires it. A setting in `onlyWhereKnown` is dropped if the release

@@ -225,7 +225,8 @@ describe('the assumed traffic', () => {
   test('scales with the webhead count, can be overridden, and does not affect fixed costs', () => {
     const { folder } = writeStacks((stack) => addInstances(stack, 'webhead'));
     const stacks = stacksOf(readAssembly(folder), 'prod');
-    const [assumed, actual] = [priceEnvironment(stacks), priceEnvironment(stacks, { requestsPerSecond: 90 })];
+    const assumed = priceEnvironment(stacks);
+    const actual = priceEnvironment(stacks, { requestsPerSecond: 90 });
     expect(assumed.requestsPerSecond).toBe(9);
     const fixed = ({ groups }: EnvironmentCost) =>
       groups.flatMap(({ lines }) => lines.filter((line) => line.assumed !== true).map(monthlyCost));

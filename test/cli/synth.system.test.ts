@@ -53,9 +53,11 @@ afterAll(() => folder.remove());
 
 /** Lists the files that differ from the first assembly, ignoring the validation report. */
 function differences(root: string, output: string): readonly string[] {
-  const [one, other] = [bytesOf(join(here, 'assembly')), bytesOf(join(root, output))];
+  const one = bytesOf(join(here, 'assembly'));
+  const other = bytesOf(join(root, output));
   return [...new Set([...one.keys(), ...other.keys()])].filter((path) => {
-    const [mine, theirs] = [one.get(path), other.get(path)];
+    const mine = one.get(path);
+    const theirs = other.get(path);
     return path !== REPORT && (mine === undefined || theirs === undefined || !mine.equals(theirs));
   });
 }

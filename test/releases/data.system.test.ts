@@ -142,7 +142,8 @@ describe.each(releasesWith('backup.tar.gz'))('the backup of %s', (release) => {
         const { sessionToken } = await client.login(expected);
         expect(await client.devices(sessionToken)).toEqual([]);
         const access = { ...(await findAccess(client, sessionToken)), kB: account.kB ?? '' };
-        const [assignment, records] = [await findAssignment(running, access), await findRecords(running, access)];
+        const assignment = await findAssignment(running, access);
+        const records = await findRecords(running, access);
         expect({ ...account, rotated: access.rotated, ...assignment, records }).toEqual(expected);
       }
       if (hasSecurity(release)) await expectSecurity(running, securityOf(release));

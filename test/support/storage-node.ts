@@ -82,7 +82,8 @@ export async function startStorageNode(
 /** Verifies a token's HMAC (its last 32 bytes), expiry and node, and derives its Hawk key. */
 function credentialsOf(token: string, { secrets, node }: { secrets: readonly string[]; node: string }) {
   const bytes = Buffer.from(token.replaceAll('-', '+').replaceAll('_', '/'), 'base64');
-  const [text, tag] = [bytes.subarray(0, -TAG_BYTES), bytes.subarray(-TAG_BYTES)];
+  const text = bytes.subarray(0, -TAG_BYTES);
+  const tag = bytes.subarray(-TAG_BYTES);
   const secret = secrets.find((one) => {
     const key = Buffer.from(hkdfSync('sha256', one, Buffer.alloc(32), 'services.mozilla.com/tokenlib/v1/signing', 32));
     return timingSafeEqual(createHmac('sha256', key).update(text).digest(), tag);

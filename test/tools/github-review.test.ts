@@ -42,7 +42,9 @@ function run(event: 'push' | 'pull_request', previousTip: string, failing = '') 
 const callsFor = (base: string) => [`review -- ${base}`, `guard -- --base ${base}`];
 
 test('a push is compared with the previous tip, and the review is the job summary', () => {
-  const [base] = [commit(), commit(), commit()];
+  const base = commit();
+  commit();
+  commit();
   expect(run('push', base)).toEqual({ status: 0, calls: callsFor(base), summary: 'output of review\n' });
 });
 
@@ -57,7 +59,8 @@ test('a pull request is compared with the tip of its target branch', () => {
 });
 
 test('the push that creates the branch is compared with the parent commit', () => {
-  const [base] = [commit(), commit()];
+  const base = commit();
+  commit();
   expect(run('push', NO_COMMIT).calls).toEqual(callsFor(base));
 });
 
@@ -71,7 +74,8 @@ test('the first commit of a repository passes, and the summary says that nothing
 });
 
 test('a shallow clone is not mistaken for a first commit', () => {
-  const [, head] = [commit(), commit()];
+  commit();
+  const head = commit();
   writeFileSync(join(folder, '.git/shallow'), `${head}\n`);
   expect(run('push', NO_COMMIT)).toEqual({ status: 2, calls: [], summary: expect.stringContaining('fetch-depth: 0') });
 });
@@ -82,6 +86,7 @@ test('a previous tip that a force push removed fails the job', () => {
 });
 
 test.each(['review', 'guard'])('a failing %s fails the job, and both still run', (failing) => {
-  const [base] = [commit(), commit()];
+  const base = commit();
+  commit();
   expect(run('push', base, failing)).toMatchObject({ status: 1, calls: callsFor(base) });
 });

@@ -35,7 +35,8 @@ for (const accounts of sizes) console.log(JSON.stringify(await measure(accounts)
 async function measure(accounts: number) {
   await using cleanup = new AsyncDisposableStack();
   const server = cleanup.adopt(await startMysqlServer({ variables: VARIABLES }), ({ stop }) => stop());
-  const [folder, mysqlFile] = [join(server.folder, 'box'), join(server.folder, 'move.json')];
+  const folder = join(server.folder, 'box');
+  const mysqlFile = join(server.folder, 'move.json');
   await writeFile(mysqlFile, JSON.stringify({ url: server.url, ...server.logins.operator }), { mode: 0o600 });
   const data = await openDataFolder(folder);
   await writeOperatorsFile(data, { accountsUrl: 'https://accounts.example.org', dbwriterPort: 0 });
@@ -43,7 +44,8 @@ async function measure(accounts: number) {
   data.unlock();
 
   const serverSeconds = async () => (await readCpuMs(Number(server.pid()))) / 1000;
-  const [serverBefore, startedAt] = [await serverSeconds(), performance.now()];
+  const serverBefore = await serverSeconds();
+  const startedAt = performance.now();
   const move = ['cli/picl-idp.ts', 'store', 'move', '--data', folder, '--from', 'sqlite', '--to', `mysql:${mysqlFile}`];
   const child = spawn(process.execPath, ['--no-warnings', '--import', PRINT_USAGE, ...move], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -72,7 +74,8 @@ function fill(file: string, count: number, keyring: SealingKeyring): Promise<voi
     const node = { service: 1, node: 'https://storage.example.org', capacity: count, current_load: count };
     if (index === 0) insert('nodes', { ...node, available: 0, downed: 0, backoff: 0 });
     const filler = hash('sha256', String(index));
-    const [uid, email] = [filler.slice(0, 32), `user${index}@example.org`];
+    const uid = filler.slice(0, 32);
+    const email = `user${index}@example.org`;
     const owner = { uid, generation: now, createdAt: now };
     insert('accounts', {
       ...owner,

@@ -148,7 +148,8 @@ function serviceComponent(
   );
   const count = (bound: 'machinesMin' | 'machinesMax') =>
     scalingGroups.reduce((sum, scalingGroup) => sum + scalingGroup[bound], 0);
-  const [minInstances, maxInstances] = [count('machinesMin'), count('machinesMax')];
+  const minInstances = count('machinesMin');
+  const maxInstances = count('machinesMax');
   const kind = balancer?.isPublic === true ? 'public load balancer' : 'internal load balancer';
   const subnets = scalingGroups.flatMap((scalingGroup) => scalingGroup.subnets);
   return {
@@ -173,7 +174,8 @@ function isClosed(subnets: readonly Subnet[]): boolean {
 function arrowsOf({ flows }: Topology): readonly Arrow[] {
   const connections = flows.flatMap((flow) => {
     const { from, to, fromPort } = flow;
-    const [source, destination] = [findComponentName(endpointName(from)), findComponentName(endpointName(to))];
+    const source = findComponentName(endpointName(from));
+    const destination = findComponentName(endpointName(to));
     if (typeof to === 'string' || destination === undefined || (from !== INTERNET && source === undefined)) return [];
     const toRegion = to.stack.region;
     const fromRegion = typeof from === 'string' ? toRegion : from.stack.region;

@@ -256,7 +256,8 @@ function extendToParts({ points, ...line }: Line, regions: readonly PlacedRegion
     const left = region.x + box.x;
     return { x: Math.abs(x - region.x) < 1 ? left : left + box.width, y };
   };
-  const [first, last] = [points[0], points.at(-1)];
+  const first = points[0];
+  const last = points.at(-1);
   if (first === undefined || last === undefined) throw new RangeError('an arrow has no points');
   const start = sideOf(arrow.fromRegion, arrow.from, first);
   return { ...line, points: [start, ...points, sideOf(arrow.toRegion, arrow.to, last)] };

@@ -65,7 +65,8 @@ export async function watchHost(
     for (let at = sliceSeconds; at <= seconds; at += sliceSeconds) {
       await sleepUntil(at);
       const after = readCpuTimes();
-      const [busyMs, idleMs] = [after.busyMs - before.busyMs, after.idleMs - before.idleMs];
+      const busyMs = after.busyMs - before.busyMs;
+      const idleMs = after.idleMs - before.idleMs;
       // No time has passed if this process was stalled for a whole slice. The previous sample then covers this slice.
       busyPercents.push(busyMs + idleMs > 0 ? (100 * busyMs) / (busyMs + idleMs) : (busyPercents.at(-1) ?? 0));
       before = after;
@@ -79,7 +80,8 @@ export async function watchHost(
 
 /** Signs as a keysigner does: on the thread pool, and at normal priority, which the hashing process lacks. */
 async function timeSignature(privateKey: KeyObject): Promise<Times> {
-  const [startedAt, cpuBefore] = [performance.now(), process.cpuUsage()];
+  const startedAt = performance.now();
+  const cpuBefore = process.cpuUsage();
   await promisify(sign)('sha256', Buffer.alloc(32), privateKey);
   const { user, system } = process.cpuUsage(cpuBefore);
   return { elapsedMs: performance.now() - startedAt, cpuMs: (user + system) / 1000 };

@@ -113,7 +113,8 @@ export function countRequests({ requests }: Totals, names?: readonly string[]) {
   const selected = [...requests].filter(([name]) => names?.includes(name) ?? !CHECK_REQUESTS.includes(name));
   const sumOutcome = (count: 'ok' | 'failed' | 'wrong') =>
     selected.reduce((total, [, stats]) => total + stats[count], 0);
-  const [ok, errors] = [sumOutcome('ok'), sumOutcome('failed') + sumOutcome('wrong')];
+  const ok = sumOutcome('ok');
+  const errors = sumOutcome('failed') + sumOutcome('wrong');
   return {
     ok,
     errors,

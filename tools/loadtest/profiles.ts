@@ -81,13 +81,15 @@ export function planSteps({ profile, scale, seconds, mix, minRates }: LoadOption
   const totalSeconds = seconds ?? 60 * profileMinutes;
   const sliceSeconds =
     SLICE_LENGTHS.find(({ upToSeconds }) => totalSeconds <= upToSeconds)?.seconds ?? LONGEST_SLICE_SECONDS;
-  let [minutesSoFar, slicesSoFar] = [0, 0];
+  let minutesSoFar = 0;
+  let slicesSoFar = 0;
   const steps = profileSteps.map(({ name, kind, share = 1, level = 'sustained', ...step }) => {
     minutesSoFar += step.minutes;
     // Round the step's end time instead of its length, so that rounding errors do not accumulate across steps.
     const slices = Math.max(1, Math.round((totalSeconds * minutesSoFar) / profileMinutes / sliceSeconds) - slicesSoFar);
     slicesSoFar += slices;
-    const [sustainedRates, levelRates] = [trafficModel('sustained'), trafficModel(level)];
+    const sustainedRates = trafficModel('sustained');
+    const levelRates = trafficModel(level);
     const rates = SCENARIOS.map((scenario) => {
       const rate = (mix ?? sustainedRates)[scenario] ?? 0;
       // The mix contains sustained rates. For a burst or soak step, adjust them by the ratio of that level's rate
@@ -107,7 +109,8 @@ function trafficModel(level: Level): Rates {
     if (criterion === undefined) throw new Error(`regions/criteria.ts has no rate for ${traffic}`);
     return (rateLevel === 'sustained' ? undefined : criterion[rateLevel]?.perSecond) ?? criterion.perSecond;
   };
-  const [logins, tokens] = [requiredRate('login', 'sustained'), requiredRate('sync-token')];
+  const logins = requiredRate('login', 'sustained');
+  const tokens = requiredRate('sync-token');
   return {
     poll: requiredRate('poll'),
     certificate: requiredRate('certificate'),

@@ -112,7 +112,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
   const processIdFile = join(folders.configuration, 'rsyslogd-id');
   rmSync(processIdFile, { force: true });
-  const [program = '', ...parameters] = [...wrapper, 'sh', '-c', commandOfUnit(folders, processIdFile)];
+  const commandLine = [...wrapper, 'sh', '-c', commandOfUnit(folders, processIdFile)];
+  const [program = '', ...parameters] = commandLine;
   const child = spawn(program, parameters, { env: PROGRAM_ENVIRONMENT, stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';
   child.stdout.on('data', (chunk: Buffer) => {

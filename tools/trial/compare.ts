@@ -38,7 +38,8 @@ function compare(
   actual: unknown,
   writeOnly: readonly string[],
 ): readonly Difference[] {
-  const [expectedValue, actualValue] = [parseIfJson(declared), parseIfJson(actual)];
+  const expectedValue = parseIfJson(declared);
+  const actualValue = parseIfJson(actual);
   if (Array.isArray(expectedValue)) {
     // Ignore list order. APIs may also return a single item without its list, as in IAM policies.
     const actualItems = Array.isArray(actualValue)

@@ -89,7 +89,8 @@ export function replaceData(folder: string, staging: string): readonly string[] 
   const owner = findServiceOwner(folder);
   for (const name of DATABASES) if (!existsSync(join(staging, name))) unstage(staging, name);
   for (const name of stagedFiles(staging)) {
-    const [source, destination] = [realPathOf(join(staging, name)), realPathOf(join(folder, name))];
+    const source = realPathOf(join(staging, name));
+    const destination = realPathOf(join(folder, name));
     if (isReadOnly(folder, name))
       throw new Error(
         `${destination} must be replaced, but the service cannot write to it: make it writable. Nothing was changed`,
@@ -121,7 +122,8 @@ function installAll(folder: string): readonly string[] {
   try {
     for (const name of stagedFiles(readyFolder)) {
       const staged = join(readyFolder, name);
-      const [source, destination] = [realPathOf(staged), realPathOf(join(folder, name))];
+      const source = realPathOf(staged);
+      const destination = realPathOf(join(folder, name));
       if (!existsSync(dirname(source))) throw new Error(`${dirname(source)} is missing: mount its volume`);
       if (existsSync(source)) {
         // Check the paths again, because root may be completing a restore that the service's less privileged user
@@ -189,7 +191,8 @@ function copyAtomically(from: string, to: string): void {
 /** Overwrites a file that cannot be renamed. The source stays until the copy is durable, so an interrupted copy is repeated. */
 function moveInPlace(from: string, to: string): void {
   const buffer = Buffer.allocUnsafe(COPY_BUFFER_BYTES);
-  const [source, destination] = [openSync(from, 'r'), openSync(to, 'r+')];
+  const source = openSync(from, 'r');
+  const destination = openSync(to, 'r+');
   try {
     for (let bytes = readSync(source, buffer); bytes > 0; bytes = readSync(source, buffer))
       writeFileSync(destination, buffer.subarray(0, bytes));

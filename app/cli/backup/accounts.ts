@@ -13,7 +13,8 @@ export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
 /** Whether `file` is usable, and is the database from which the backup `copy` was made, or its successor. */
 export async function isSameStore(file: string, copy: string): Promise<boolean> {
   if (!(await isUsableStore(file))) return false;
-  const [createdAt, copyCreatedAt] = [readCreationTime(file), readCreationTime(copy)];
+  const createdAt = readCreationTime(file);
+  const copyCreatedAt = readCreationTime(copy);
   // A move to another store and back can put the same accounts into a new file.
   return createdAt === copyCreatedAt || (createdAt > copyCreatedAt && sharesAccount(file, copy));
 }

@@ -86,7 +86,8 @@ export async function checkCopy(copyFolder: string, ignored: readonly string[] =
 async function findUnusableFiles(copyFolder: string): Promise<readonly string[]> {
   const secretProblems = await findSecretProblems(join(copyFolder, 'secrets'), copyFolder);
   const names = secretProblems.filter(({ stopsStart }) => stopsStart).map(({ file }) => `secrets/${file}`);
-  const [allowList, certificate] = [join(copyFolder, ALLOWED_USERS_FILE), join(copyFolder, CERTIFICATE)];
+  const allowList = join(copyFolder, ALLOWED_USERS_FILE);
+  const certificate = join(copyFolder, CERTIFICATE);
   if (existsSync(allowList) && !(await hasUsableAllowList(copyFolder))) names.push(ALLOWED_USERS_FILE);
   if (existsSync(certificate) && !isCertificate(await readFile(certificate))) names.push(CERTIFICATE);
   return names;

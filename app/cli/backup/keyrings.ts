@@ -42,7 +42,8 @@ export async function chooseKeyring(options: {
   readonly hasNewerAccounts: boolean;
 }): Promise<KeyringChoice> {
   const { staging, folder, hasNewerAccounts } = options;
-  const [folderKeyring, backupKeyring] = [await readFolderKeyring(folder), await readFolderKeyring(staging)];
+  const folderKeyring = await readFolderKeyring(folder);
+  const backupKeyring = await readFolderKeyring(staging);
   const keyrings = [
     ...(folderKeyring === undefined ? [] : [{ from: 'folder', keyring: folderKeyring } as const]),
     ...(backupKeyring === undefined ? [] : [{ from: 'backup', keyring: backupKeyring } as const]),

@@ -32,7 +32,8 @@ export interface MoveOptions {
 /** Starts or resumes a move. @returns the totals, unless an earlier call verified them. */
 export async function moveStore(options: MoveOptions): Promise<{ state: 'verified' | 'moved'; totals: Totals }> {
   const { source, target, onProgress } = options;
-  const [ofSource, ofTarget] = [await source.readMarker(), await target.readMarker()];
+  const ofSource = await source.readMarker();
+  const ofTarget = await target.readMarker();
   if (ofSource?.state === 'moved' && ofSource.peer === target.name && !ofTarget && !(await isEmpty(target)))
     return { state: 'moved', totals: {} };
   if (ofSource !== undefined && !(isSource(ofSource) && ofSource.id === ofTarget?.id)) throw refusal(source, ofSource);
@@ -62,7 +63,8 @@ export async function moveStore(options: MoveOptions): Promise<{ state: 'verifie
  * @returns false if there was nothing to undo.
  */
 export async function undoMove(source: MovableStore, target?: MovableStore, sync?: SyncMove): Promise<boolean> {
-  const [ofSource, ofTarget] = [await source.readMarker(), await target?.readMarker()];
+  const ofSource = await source.readMarker();
+  const ofTarget = await target?.readMarker();
   if (ofSource?.state === 'moved')
     throw new Error(`${source.name} is already marked as moved to ${ofSource.peer}: finish the move, then move back`);
   if (ofSource !== undefined && !isSource(ofSource)) throw refusal(source, ofSource);

@@ -168,7 +168,8 @@ async function checkIdentity(
     );
   const identityOf = (name: StoreName) =>
     name.kind === 'env' ? checkout.readIdentity(name.argument, name === to) : box;
-  const [source, target] = [await identityOf(from), await identityOf(to)];
+  const source = await identityOf(from);
+  const target = await identityOf(to);
   if (source !== undefined && target !== undefined) identities.assertSameIdentity(source, target);
   else output.error('Without --data, no secrets are compared: the services must keep their secrets and public URL.');
   return source;

@@ -41,7 +41,8 @@ export async function verify(source: ExportPort, target: ExportPort, { now, onRo
       addUp(target, kind, { now, onRows: () => undefined }),
     ]);
     const instant = now() + CLOCK_SKEW_MS;
-    const [expected, actual] = [sourceAt(instant), targetAt(instant)];
+    const expected = sourceAt(instant);
+    const actual = targetAt(instant);
     if (expected.count !== actual.count || expected.digest !== actual.digest)
       throw new Error(
         `the ${kind} differ: the source has ${expected.count} with digest ${expected.digest}, the target ${actual.count} with digest ${actual.digest}. ${DIFFERENCE_ADVICE}`,

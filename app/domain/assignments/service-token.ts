@@ -42,7 +42,8 @@ export function openServiceToken(
   secret: string,
 ): { readonly payload: Readonly<Record<string, unknown>>; readonly key: string } | undefined {
   const bytes = Buffer.from(id, 'base64url');
-  const [content, signature] = [bytes.subarray(0, -SIGNATURE_BYTES), bytes.subarray(-SIGNATURE_BYTES)];
+  const content = bytes.subarray(0, -SIGNATURE_BYTES);
+  const signature = bytes.subarray(-SIGNATURE_BYTES);
   const expected = hmacSha256(deriveSigningKey(secret), content);
   if (signature.length !== SIGNATURE_BYTES || !timingSafeEqual(signature, expected)) return undefined;
   const payload = JSON.parse(content.toString()) as Readonly<Record<string, unknown>>;

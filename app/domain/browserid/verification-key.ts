@@ -67,7 +67,8 @@ export function importVerificationKey(serialized: SerializedKey): VerificationKe
 
 function importRsaKey(serialized: Extract<SerializedKey, { n: string }>): VerificationKey | undefined {
   const encoding = encodingOf(serialized, 'decimal');
-  const [n, e] = [decodeNumber(serialized.n, encoding), decodeNumber(serialized.e, encoding)];
+  const n = decodeNumber(serialized.n, encoding);
+  const e = decodeNumber(serialized.e, encoding);
   const algorithm = RSA_ALGORITHMS[bitLength(n)];
   if (algorithm === undefined || bitLength(e) > EXPONENT_BITS_MAX) return undefined;
   const jwk = { kty: 'RSA', n: n.toString('base64url'), e: e.toString('base64url') };

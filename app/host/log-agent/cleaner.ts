@@ -50,7 +50,8 @@ export function segmentsToDelete(
   { disk, now }: { disk: Disk; now: number },
 ): readonly Segment[] {
   const closed = segments.filter(({ inUse }) => !inUse);
-  const [sent, unsent] = [closed.filter(isSent), closed.filter((segment) => !isSent(segment))];
+  const sent = closed.filter(isSent);
+  const unsent = closed.filter((segment) => !isSent(segment));
   const expired = sent.filter(({ writtenAt }) => now - writtenAt > SENT_RETENTION_MS);
 
   const toDelete = [...expired];

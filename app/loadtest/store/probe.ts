@@ -71,9 +71,11 @@ export function createLagWriter({
 export function createLagReader({ client, region, now, onSample }: ProbeDeps, from: string) {
   const startedAt = now();
   const missingSeconds = new Set<number>();
-  let [newestSecond, hasEnded] = [toUnixSeconds(startedAt), false];
+  let newestSecond = toUnixSeconds(startedAt);
+  let hasEnded = false;
   const handleHeartbeat = ({ id, kind, sealed, takenAt: at }: QueuedMail): void => {
-    const [second, lastAckedSecond] = [Number(id), Math.max(Number(sealed), toUnixSeconds(startedAt))];
+    const second = Number(id);
+    const lastAckedSecond = Math.max(Number(sealed), toUnixSeconds(startedAt));
     if (at < startedAt || (second <= newestSecond && !missingSeconds.has(second))) return;
     // Unseen rows up to the last acknowledged heartbeat may still arrive.
     for (let missingSecond = newestSecond + 1; missingSecond <= lastAckedSecond; missingSecond += 1)
@@ -81,7 +83,10 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
     // All writes between the last acknowledged heartbeat and this row failed, so stop waiting for them. The loop also
     // removes this row, which has now arrived.
     for (let gap = lastAckedSecond + 1; gap <= second; gap += 1) missingSeconds.delete(gap);
-    if (second > newestSecond) [newestSecond, hasEnded] = [second, kind === 'end'];
+    if (second > newestSecond) {
+      newestSecond = second;
+      hasEnded = kind === 'end';
+    }
     if (kind !== 'end') onSample({ type: 'lag', at, from, to: region, ms: Math.max(0, now() - at) });
   };
   const readAfter = async (after: number): Promise<void> => {

@@ -108,11 +108,9 @@ async function createRecordFactory({
   const kBMask = xorBytes(accounts.unwrapBkey, wrapwrapKey);
   const encryptionDeps = { keyring, random: randomBytes };
   return (accountIndex) => {
-    const [uid, email, kB] = [
-      accounts.uidOf(accountIndex),
-      accounts.emailOf(accountIndex),
-      Buffer.from(accounts.kBOf(accountIndex), 'hex'),
-    ];
+    const uid = accounts.uidOf(accountIndex);
+    const email = accounts.emailOf(accountIndex);
+    const kB = Buffer.from(accounts.kBOf(accountIndex), 'hex');
     const keys = deriveToken('sessionToken', Buffer.from(accounts.sessionTokenOf(accountIndex), 'hex'));
     const tokenId = keys.tokenId.toString('hex');
     // Derive the ages, the device ID and the key kA from the account's key kB, so that they are repeatable.
@@ -120,8 +118,10 @@ async function createRecordFactory({
     const deriveAgeMs = (index: number, maxMs: number) =>
       Math.floor((entropy.readUInt32BE(4 * index) / 2 ** 32) * maxMs);
     const accountAgeMs = deriveAgeMs(0, 365 * DAY_MS);
-    const [generation, createdAt] = [CREATED_BEFORE - accountAgeMs, CREATED_BEFORE - deriveAgeMs(1, accountAgeMs)];
-    const [storedId, id] = [storedTokenId(tokenId), entropy.toString('hex', 16, 32)];
+    const generation = CREATED_BEFORE - accountAgeMs;
+    const createdAt = CREATED_BEFORE - deriveAgeMs(1, accountAgeMs);
+    const storedId = storedTokenId(tokenId);
+    const id = entropy.toString('hex', 16, 32);
     const secrets = { kA: entropy.subarray(32), wrapWrapKb: xorBytes(kB, kBMask), verifyHash };
     const lastAccessAt = Date.now() - deriveAgeMs(2, MAX_LAST_ACCESS_AGE_MS);
     return {

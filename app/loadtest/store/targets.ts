@@ -41,7 +41,8 @@ type OpenedTarget = { readonly target: SeedTarget; readonly keyring: SealingKeyr
  * cannot have users on other hosts.
  */
 export async function openBoxTarget(folder: string): Promise<OpenedTarget> {
-  const [databaseFile, operatorsFile] = [resolve(folder, 'accounts.sqlite'), resolve(folder, OPERATORS_FILE)];
+  const databaseFile = resolve(folder, 'accounts.sqlite');
+  const operatorsFile = resolve(folder, OPERATORS_FILE);
   const usesMysql = existsSync(resolve(folder, MYSQL_STORE_FILE));
   const missingFile = [...(usesMysql ? [] : [databaseFile]), operatorsFile].find((path) => !existsSync(path));
   if (missingFile !== undefined)

@@ -17,7 +17,8 @@ export function createReplayCheck(): ReplayCheck {
     watch: async (operation) => {
       try {
         const value = await operation();
-        [lastFailed, lastServed] = [undefined, operation];
+        lastFailed = undefined;
+        lastServed = operation;
         return value;
       } catch (error) {
         if (isServerFailure(error)) lastFailed = operation;

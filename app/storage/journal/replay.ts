@@ -48,7 +48,8 @@ interface JournalReplay {
 export async function replayEntries(entries: AsyncIterable<JournalEntry>, options: JournalReplay): Promise<string> {
   const { replay, atOnce, clock, onProgress } = options;
   const changed: Partial<Record<ReplayOutcome, Set<string>>> = {};
-  let [entryCount, highestGeneration] = [0, 0];
+  let entryCount = 0;
+  let highestGeneration = 0;
   await forEachConcurrent(entries, { atOnce }, async (entry) => {
     const outcome = await replay(entry);
     if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);

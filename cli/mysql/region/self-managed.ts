@@ -49,7 +49,8 @@ export async function openSelfManaged(file: string, print: (line: string) => voi
     regions: Object.keys(regions),
     connection: serverOf,
     switchover: async ({ from, to }) => {
-      const [source, target] = [serverOf(from), serverOf(to)];
+      const source = serverOf(from);
+      const target = serverOf(to);
       for (const server of servers)
         if ((await select(server, sql`@@gtid_mode`)) !== 'ON') throw new Error(`${server.name} needs gtid_mode = ON`);
       if ((await select(source, sql`@@server_uuid`)) === (await select(target, sql`@@server_uuid`)))

@@ -31,7 +31,8 @@ export async function openUserExport(client: CassandraClient, scan: Scan, lookUp
   return async (row: Row): Promise<Records['users'] | undefined> => {
     const stored = storedAssignment(row);
     if (stored === undefined) return undefined;
-    const [service, email] = [textOf(row, 'service'), textOf(row, 'email')];
+    const service = textOf(row, 'service');
+    const email = textOf(row, 'email');
     const { nodes } = await nodesOf(service);
     const isListed = (data: { node: string }) => nodes.some(({ node }) => node === data.node);
     // Concurrent or failed changes can queue a uid several times. The last entry counts.

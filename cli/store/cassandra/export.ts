@@ -137,7 +137,9 @@ function createConverters({ client, scan, regions }: CassandraAccess, lookUp: Lo
       };
     },
     events: async (row) => {
-      const [event, region, email] = [columns.storedEvent(row), textOf(row, 'region'), textOf(row, 'pending_email')];
+      const event = columns.storedEvent(row);
+      const region = textOf(row, 'region');
+      const email = textOf(row, 'pending_email');
       if (!feedReaders.has(region))
         feedReaders.set(region, lookUp(STATEMENTS.readFeedReader, { region, reader: 'services' }));
       if (event.cursor <= textOf(await feedReaders.get(region), 'cursor')) return undefined;

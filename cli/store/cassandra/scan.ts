@@ -17,7 +17,8 @@ export type Scan = (
   rowsMax: number,
 ) => Promise<{ readonly rows: readonly Row[]; readonly next: string | undefined; readonly share: number }>;
 
-const [MIN_TOKEN, MAX_TOKEN] = [-(2n ** 63n), 2n ** 63n - 1n];
+const MIN_TOKEN = -(2n ** 63n);
+const MAX_TOKEN = 2n ** 63n - 1n;
 const RING_SIZE = 2n ** 64n;
 /** The narrowest token range. A table then needs at least 65,536 queries. */
 const MIN_SPAN = 2n ** 48n;

@@ -123,7 +123,8 @@ export async function openCassandraStore(
 
 /** Keeps `cluster init` of every release from granting permissions. Older releases print the name in their error. */
 async function setPseudoMigration(session: CqlSession, marker: markers.MoveMarker | undefined): Promise<void> {
-  const [table, row] = ['picl_claims.schema_migrations', `WHERE number = ${markers.MARKER_MIGRATION}`];
+  const table = 'picl_claims.schema_migrations';
+  const row = `WHERE number = ${markers.MARKER_MIGRATION}`;
   if (marker === undefined) await session.executeSerial(`DELETE FROM ${table} ${row} IF EXISTS`, []);
   else
     await session.executeSerial(`UPDATE ${table} SET name = ? ${row} IF owner = null`, [

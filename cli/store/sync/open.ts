@@ -13,7 +13,8 @@ export async function openSync(
   { from, to, source, target }: MoveEnds,
   { data, cleanup, onNotice }: Omit<OpenOptions, 'mustExist'>,
 ): Promise<SyncMove | undefined> {
-  const [leaving, entering] = [syncStorageOf(from), syncStorageOf(to)];
+  const leaving = syncStorageOf(from);
+  const entering = syncStorageOf(to);
   // Both stores of an environment use the same Sync database.
   if (leaving?.environment.name === entering?.environment.name) return undefined;
   if (leaving !== undefined)

@@ -121,7 +121,8 @@ async function restore(file: string, loss: keyof typeof LOSSES): Promise<void> {
   const { stdout } = await command('restore', file, '--data', dataFolder);
   const backup = structuredClone(backups.get(file)) as Stored;
   const isNewer = stored.backups.includes(file) && loss !== 'everything';
-  const [keepsList, keepsUsers] = [isNewer && loss !== 'list', isNewer && loss !== 'accounts'];
+  const keepsList = isNewer && loss !== 'list';
+  const keepsUsers = isNewer && loss !== 'accounts';
   stored = { ...(keepsUsers ? stored : backup), list: keepsList ? stored.list : backup.list };
   expect([/list went back/.test(stdout), /no longer retired/.test(stdout)]).toEqual([!keepsList, !keepsUsers]);
 }

@@ -23,7 +23,8 @@ const historyOf = (nodes: readonly string[], own: readonly string[] = []): Stora
   usersByNode: new Map(nodes.map((node) => [node, 1])),
 });
 const NEW = historyOf([]);
-const [DEFAULT_NODE, TAKEN] = ['http://127.0.0.1:8000', 'http://127.0.0.1:4711'] as const;
+const DEFAULT_NODE = 'http://127.0.0.1:8000';
+const TAKEN = 'http://127.0.0.1:4711';
 
 describe('in development', () => {
   test.each<[string, readonly string[], StorageHistory, unknown]>([

@@ -60,7 +60,8 @@ describeRingNode('a box with --store cassandra', () => {
   test(
     'offers two-step authentication',
     async () => {
-      const [client, credentials] = [clientOf(box), { email: `totp-${email}`, password: PASSWORD }];
+      const client = clientOf(box);
+      const credentials = { email: `totp-${email}`, password: PASSWORD };
       await client.createAccount({ ...credentials, preVerified: true });
       const { backupCodes } = await enroll(client, (await client.login(credentials)).sessionToken);
       const { sessionToken: pending } = await client.login(credentials);

@@ -18,7 +18,8 @@ import { until } from '../../support/until.ts';
 
 jest.setTimeout(120_000);
 
-const [ANA, BOB] = ['a0'.repeat(16), 'b0'.repeat(16)] as const;
+const ANA = 'a0'.repeat(16);
+const BOB = 'b0'.repeat(16);
 const folder = tempDir();
 let dataFolder = join(folder, 'data');
 let accounts: AccountsStandIn;
@@ -78,7 +79,8 @@ test('checks JWTs locally and opaque tokens remotely, and accepts no BrowserID',
 });
 
 test("a stranger's flood logs ten warnings, and does not hide the next user", async () => {
-  const [noisy, next] = ['c0'.repeat(16), 'd0'.repeat(16)];
+  const noisy = 'c0'.repeat(16);
+  const next = 'd0'.repeat(16);
   for (const uid of [...Array(50).fill(noisy), next]) expect((await requestToken(uid)).status).toBe(401);
   await until('the log line', () => box.logs().includes(`picl-idp users allow ${next}`));
   expect(box.logs().split(`picl-idp users allow ${noisy}`)).toHaveLength(11);

@@ -18,7 +18,8 @@ import { openEmbedded, type TemporaryFile, temporaryFile } from '../storage/sql/
 
 const service = 'sync-1.5';
 const LOOPBACK = 'http://127.0.0.1:8000';
-const [FIRST, SECOND] = ['https://first.example', 'https://second.example/sync'];
+const FIRST = 'https://first.example';
+const SECOND = 'https://second.example/sync';
 const PORTS = { webhead: 9000, mailHttp: 0, mailSmtp: 0, dbwriter: 1, keysigner: 2, tokenserver: 3, syncstorage: 8000 };
 
 let temporary: TemporaryFile;

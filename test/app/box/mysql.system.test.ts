@@ -265,7 +265,8 @@ test.each([false, true])('refuses the database of another keyring (has accounts:
 test('a restore skips the data of deleted users, and of uids that have another owner', async () => {
   await start();
   for (const uid of [1, 2, 3]) await addUser(uid);
-  const [file, fresh] = [join(root, 'backup.tar.gz'), join(root, 'fresh')];
+  const file = join(root, 'backup.tar.gz');
+  const fresh = join(root, 'fresh');
   expect((await command('backup', file, '--data', box.folder)).stdout).toContain('MySQL, which needs its own backup');
   expect((await command('backup', '--verify', file)).stdout).toContain('accounts: 3; Sync users: 3');
   await run("update users set email = replace(email, '@old.', '@new.')");
@@ -302,7 +303,8 @@ test('a SQLite folder refuses an empty database, and its backup restores only Sy
   expect(await start()).toMatch(/^78: .*is empty, but .*accounts\.sqlite/);
   await addUser(1);
   box.addSyncUser(1, accountOf(1).uid);
-  const [file, fresh] = [join(root, 'backup.tar.gz'), join(root, 'fresh')];
+  const file = join(root, 'backup.tar.gz');
+  const fresh = join(root, 'fresh');
   await command('backup', file, '--data', box.folder);
   expect(await command('restore', file, '--data', fresh, '--mysql', connectionFile())).toMatchObject({ code: 0 });
   expect([usersWithRecords(fresh), existsSync(join(fresh, 'accounts.sqlite'))]).toEqual([[1], false]);

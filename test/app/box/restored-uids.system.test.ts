@@ -31,7 +31,8 @@ async function upload(user: SyncUser) {
 test('no restore gives a new user the uid of another', async () => {
   const { port } = await findPorts({ port: 0 });
   const dataFolder = join(folder, 'data');
-  const [accounts, records] = [join(dataFolder, 'accounts.sqlite'), join(dataFolder, 'records.sqlite')];
+  const accounts = join(dataFolder, 'accounts.sqlite');
+  const records = join(dataFolder, 'records.sqlite');
   const withBox = async <Result>(work: (box: TestBox) => Promise<Result>) => {
     const box = await startBox({ dataFolder, parameters: ['--port', String(port)] });
     return work(box).finally(() => box.stop({ keepData: true }));

@@ -94,7 +94,8 @@ test('a start by root leaves every file to the service, even if it is killed', a
 });
 
 test('secret files of root with modes 0440 and 0444 work, in UTF-16 too', async () => {
-  const [keyring, login] = [join(folder, 'keyring.json'), join(folder, 'login.json')];
+  const keyring = join(folder, 'keyring.json');
+  const login = join(folder, 'login.json');
   renameSync(join(data, 'secrets/sealing-keyring.json'), keyring);
   symlinkSync(keyring, join(data, 'secrets/sealing-keyring.json'));
   chownSync(keyring, 0, USER);

@@ -9,7 +9,8 @@ import { openRecords } from '../../../app/services/syncstorage/store/database.ts
 import { tempDir } from '../../support/temp-dir.ts';
 import { openEmbedded } from '../storage/sql/temporary.ts';
 
-const [FIRST, SECOND] = ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'] as const;
+const FIRST = 'http://127.0.0.1:8000';
+const SECOND = 'http://127.0.0.1:8001';
 const nodeSecrets = { kind: 'listed' as const, nodes: {} };
 
 let folder: string;

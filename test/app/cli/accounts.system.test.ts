@@ -71,7 +71,8 @@ test('the single-host commands run from a release bundle, as in the container', 
 }, 180_000);
 
 test('a password of any length and composition is checked exactly', async () => {
-  const [email, password] = ['cy@example.com', ` ${'long '.repeat(30)}ü🔑 A`];
+  const email = 'cy@example.com';
+  const password = ` ${'long '.repeat(30)}ü🔑 A`;
   await client().createAccount({ email, password });
   await client().login({ email, password });
   for (const similar of [password.slice(0, -1), password.trim(), password.toLowerCase()])

@@ -7,7 +7,8 @@ import { probeMysql } from '../../../app/loadtest/store/mysql-probe.ts';
 async function samplesOf(writer: string, reads: [now: number, written: number][]) {
   const stop = new AbortController();
   const samples: unknown[] = [];
-  let [now, written] = [0, 0];
+  let now = 0;
+  let written = 0;
   const read = async () => {
     [now, written] = reads.shift() ?? [now, written];
     if (reads.length === 0) stop.abort();

@@ -8,7 +8,9 @@ import { verifyAccessToken } from '../../../app/platform/access-token-verifier.t
 const NOW = 1_700_000_000;
 const issuer = 'https://accounts.example';
 const createKeys = (modulusLength = 2048) => generateKeyPairSync('rsa', { modulusLength });
-const [trusted, untrusted, short] = [createKeys(), createKeys(), createKeys(1024)];
+const trusted = createKeys();
+const untrusted = createKeys();
+const short = createKeys(1024);
 const keys = createLocalJWKSet({
   keys: [
     { ...trusted.publicKey.export({ format: 'jwk' }), kid: 'k1' },

@@ -136,7 +136,8 @@ describe('the health check routes', () => {
 
   test('keep checking dependencies after the system clock is set back', async () => {
     let checks = 0;
-    const [systemMs, monotonicMs] = [Date.now(), performance.now()];
+    const systemMs = Date.now();
+    const monotonicMs = performance.now();
     const systemClock = jest.spyOn(Date, 'now').mockReturnValue(systemMs);
     const monotonicClock = jest.spyOn(performance, 'now').mockReturnValue(monotonicMs);
     try {

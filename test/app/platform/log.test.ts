@@ -22,7 +22,8 @@ test('a line has the standard fields, and all of its fields are defined', () => 
 });
 
 test('line ids are unique across the loggers of a process', () => {
-  const [one, another] = [recordingLog(), recordingLog()];
+  const one = recordingLog();
+  const another = recordingLog();
   for (const { log } of [one, another, one]) log.info('a line');
   const ids = [...one.lines, ...another.lines].map(({ id }) => id);
   expect(new Set(ids).size).toBe(3);

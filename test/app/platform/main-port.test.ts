@@ -37,7 +37,8 @@ async function start(
   { storage = echo('storage'), pathPrefix = '', requestTimeoutMs = 30_000, bodyBytesMax = 100 } = {},
 ) {
   const tokens = echo('tokens');
-  const [tokenServer, storageServer] = [await serve(tokens), await serve(storage)];
+  const tokenServer = await serve(tokens);
+  const storageServer = await serve(storage);
   const originOf = (server: Server) => `http://127.0.0.1:${portOf(server)}`;
   const sharing = isForwarded
     ? forwardingOf({ tokenserver: originOf(tokenServer), syncstorage: originOf(storageServer), pathPrefix }, SILENT)

@@ -261,7 +261,8 @@ export function describeAssignments(
     });
 
     it('revokes the credentials of unassigned users too', async () => {
-      const [changed, deleted] = [newUser(), newUser()];
+      const changed = newUser();
+      const deleted = newUser();
       for (const user of [changed, deleted]) {
         await assign(user);
         expect(await store.unassignUser(user)).toBe('unassigned');
@@ -296,7 +297,8 @@ export function describeAssignments(
       for (const user of users) await assign(user);
       expect(await store.unassignUser(users[0] ?? newUser())).toBe('unassigned');
       expect(await store.unassignUser(newUser())).toBe('unknown-user');
-      let [unassigned, after]: [number, string | undefined] = [0, undefined];
+      let unassigned: number = 0;
+      let after: string | undefined = undefined;
       do {
         const part = await store.unassignNode(SERVICE, { node, after, usersMax: 2 });
         unassigned += part.unassigned;
@@ -325,7 +327,8 @@ export function describeAssignments(
     });
 
     it('remembers retirement, credentials and old client states after a purge', async () => {
-      const [retired, moved] = [newUser(), newUser()];
+      const retired = newUser();
+      const moved = newUser();
       await assign(retired);
       await store.retireUser(retired.email);
       await assign(moved);

@@ -271,7 +271,8 @@ export function describeStoreConformance(
 
     it('a reset code works only with the token of its own request', async () => {
       await create();
-      const [first, second] = [await forgot(), await forgot()];
+      const first = await forgot();
+      const second = await forgot();
       expect((await verifyForgot(first.token, second.code)).outcome).toBe('wrong-code');
     });
 

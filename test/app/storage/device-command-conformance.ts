@@ -83,7 +83,8 @@ export function describeDeviceCommands(
     });
 
     it('keeps a delivered message until it is acknowledged, and a late delivery does not restore it', async () => {
-      const [first, second] = [await add(1), await add(2)];
+      const first = await add(1);
+      const second = await add(2);
       await acknowledge({ given: [first] });
       const givenAt = async () => (await fixture.store.deviceCommands(device)).map((one) => one.givenAt);
       expect(await givenAt()).toEqual([CREATED_AT + 9, null]);
@@ -122,7 +123,9 @@ export function describeDeviceCommands(
 
     it('redelivers messages until the device reads past them, and still delivers late arrivals', async () => {
       const { to, take } = await createDevice();
-      const [first, second, third] = [await add(1, to), await add(2, to), await add(3, to)];
+      const first = await add(1, to);
+      const second = await add(2, to);
+      const third = await add(3, to);
       expect(await take(0, 2)).toEqual({ indices: [first, second], areAll: false });
       expect(await take(0, 2)).toEqual({ indices: [first, second], areAll: false });
       // The device has seen the earlier messages. The third was never delivered, so it counts as a late arrival.

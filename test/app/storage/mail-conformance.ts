@@ -88,9 +88,11 @@ export function describeMailOperations(name: string, open: () => Promise<OpenedS
 
       test('drops the oldest sign-up confirmation and marks it as failed', async () => {
         const reset = mailAt(1, 'reset-password');
-        const [oldest, other] = [mailAt(2, 'verify-email'), mailAt(3, 'verify-email')];
+        const oldest = mailAt(2, 'verify-email');
+        const other = mailAt(3, 'verify-email');
         for (const mail of [reset, oldest, other]) expect(await store.addMail(mail, full)).toBeUndefined();
-        const [next, last] = [mailAt(4, 'reset-password'), mailAt(5, 'verify-email')];
+        const next = mailAt(4, 'reset-password');
+        const last = mailAt(5, 'verify-email');
         expect(await store.addMail(next, full)).toMatchObject({ id: oldest.id, uid: oldest.uid });
         expect(await waiting(reset)).toEqual([reset, other, next]);
         expect(await store.mailFailedAt(oldest)).toBe(next.takenAt);

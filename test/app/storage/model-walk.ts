@@ -37,7 +37,8 @@ export async function expectMatchesModel(open: () => AccountStore, { runs }: { r
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: STEPS_MAX, size: 'max' }), async (steps) => {
       freshRecords();
       const state: RunState = { made: 0, accounts: [], sessions: [], tokens: [], devices: [] };
-      const [store, model] = [open(), createModelStore()];
+      const store = open();
+      const model = createModelStore();
       for (const { name, ...choice } of steps) {
         const action = STEPS[name]?.(state, choice) ?? none;
         expect({ name, answer: await action(store) }).toEqual({ name, answer: await action(model) });

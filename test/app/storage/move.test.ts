@@ -23,7 +23,9 @@ import { CREATED_AT } from './records.ts';
 import { openTemporary } from './sql/temporary.ts';
 
 const service = 'sync-1.5';
-const [A, B, C] = ['a.example', 'b.example:8443', 'c.example'] as const;
+const A = 'a.example';
+const B = 'b.example:8443';
+const C = 'c.example';
 const nodeAt = (host: string) => `https://${host}`;
 
 /** When each uid was last written to; 0: it has only what a client writes at sign-in; missing: it has no records. */
@@ -116,7 +118,8 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
 
   describe('with data that an earlier release split by name', () => {
     test('the set written last stays in use, the other is kept from the purge, also over further moves', async () => {
-      const [first, second] = [await syncAt(A, 1), await syncAt(B, 2)];
+      const first = await syncAt(A, 1);
+      const second = await syncAt(B, 2);
       for (const [to, before] of [
         [B, [A, B]],
         [B, [B]],
@@ -177,7 +180,9 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     });
 
     test('switch exchanges two sets and back, and old passwords stay rejected', async () => {
-      const [first, second, third] = [await syncAt(A, 1), await syncAt(B, 2), await syncAt(C, 3)];
+      const first = await syncAt(A, 1);
+      const second = await syncAt(B, 2);
+      const third = await syncAt(C, 3);
       await moveTo(store, C, [A, B, C]);
       await setPassword(store, ana, { generation: CREATED_AT + 9 });
       const uids = async () => [await uidAt(C), await uidAt(C, ':kept1'), await uidAt(C, ':kept2')];

@@ -93,7 +93,8 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
     test('an invitation works once, within a day', async () => {
       const expired = await operator.operatorInvite({ email });
       fixture.clock.now += 1000;
-      const [used, spare] = [await operator.operatorInvite({ email }), await operator.operatorInvite({ email })];
+      const used = await operator.operatorInvite({ email });
+      const spare = await operator.operatorInvite({ email });
       fixture.clock.now += DAY_MS - 1;
       expect(await follow(expired)).toBe('invalid-token');
       expect([await follow(used), await follow(used), await follow(spare)]).toEqual([

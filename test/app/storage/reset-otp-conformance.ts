@@ -41,7 +41,8 @@ export function describeResetOtp(name: string, open: () => Promise<StoreBacking>
     test('can repeat both requests after lost responses, and sets one password', async () => {
       const { client, email, account, mailKinds } = await plainUser(service);
       const typed = email.toUpperCase();
-      const [first, second] = [await requestOtp(typed), await requestOtp(typed)];
+      const first = await requestOtp(typed);
+      const second = await requestOtp(typed);
       expect(await verify(email, first)).toMatchObject({ uid: account.uid, emailToHashWith: typed });
       await client.resetAccount(await startReset(typed, ` ${first.slice(0, 70)}\r\n${first.slice(70).toUpperCase()}`));
       expect(await errnoOf(client.login({ email: typed, password: 'second' }))).toBe('ok');
@@ -58,7 +59,8 @@ export function describeResetOtp(name: string, open: () => Promise<StoreBacking>
     });
 
     test('a wrong OTP reveals nothing, and the correct one works for an hour regardless', async () => {
-      const [{ email }, other] = [await plainUser(service), await plainUser(service)];
+      const { email } = await plainUser(service);
+      const other = await plainUser(service);
       const otp = await requestOtp(email);
       const { passwordForgotToken } = await post('send_code', { email });
       const rejection = await verify('nobody@example.org', otp);

@@ -54,7 +54,8 @@ async function userWithEveryCredential(service: AccountsService) {
     return { token, code: service.fixture.mails.findLast((mail) => mail.kind === 'reset-password')?.code ?? '' };
   };
   const change = await startChange();
-  const [followed, link] = [await requestLink(), await requestLink()];
+  const followed = await requestLink();
+  const link = await requestLink();
   const resetToken = await client.verifyForgotCode(followed.token, followed.code);
   const errno = async (response: ReturnType<typeof send>) => (await response).body['errno'] ?? 'ok';
   const get = (path: string, authorization: string) => errno(send(path, undefined, authorization));

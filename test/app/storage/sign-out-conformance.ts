@@ -113,7 +113,8 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
     });
 
     test('signing out an issued session revokes its descendants, and leaves its issuer and other phones', async () => {
-      const [issuer, phone] = [await user.login(), await user.signInPhone()];
+      const issuer = await user.login();
+      const phone = await user.signInPhone();
       const child = await derive(issuer);
       const grandchild = await derive(child);
       await user.signOut({ sessionTokenId: storedIdOf(child) });
@@ -127,7 +128,8 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
     });
 
     test('a browser that discards its session, or its refresh token, keeps the other', async () => {
-      const [first, second] = [await user.signInPhone(), await user.signInPhone()];
+      const first = await user.signInPhone();
+      const second = await user.signInPhone();
       await discard(first.session);
       await user.must('/v1/oauth/destroy', { token: second.refresh });
       expect(await user.valid(first.session, first.refresh, second.session, second.refresh)).toEqual([
@@ -158,7 +160,9 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
     });
 
     test('signing out everywhere else on a phone keeps the phone, and notifies the removed devices', async () => {
-      const [phone, second, third] = [await user.signInPhone(), await user.signInPhone(), await user.signInPhone()];
+      const phone = await user.signInPhone();
+      const second = await user.signInPhone();
+      const third = await user.signInPhone();
       const app = await grantNotes(phone.session);
       await signOutOthers(phone.session);
       expect(await user.valid(phone.session, phone.refresh)).toEqual([true, true]);

@@ -92,7 +92,9 @@ test('no call of the operator was denied', () =>
 test("the operator reaches the environment's instances, volumes and secrets, but can delete none of its data", async () => {
   const credentials = { accessKeyId: OPERATOR_KEY, secretAccessKey: OPERATOR_KEY };
   const options = { region: 'us-east-1', endpoint: project.account.env.AWS_ENDPOINT_URL, credentials };
-  const [ec2, ssm, secrets] = [new EC2(options), new SSM(options), new SecretsManager(options)];
+  const ec2 = new EC2(options);
+  const ssm = new SSM(options);
+  const secrets = new SecretsManager(options);
   const named = (name: string) => ({ Filters: [{ Name: 'tag:Name', Values: [`single ${name}`] }] });
   const instanceId =
     (await ec2.describeInstances(named('dbwriter'))).Reservations?.[0]?.Instances?.[0]?.InstanceId ?? '';

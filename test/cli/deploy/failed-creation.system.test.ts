@@ -134,7 +134,8 @@ test('a bucket and a secret with a value are left to the operator', async () => 
 });
 
 test('the names of a recreated log group and of a secret scheduled for deletion become free', async () => {
-  const [logs, secrets] = [new CloudWatchLogs({ region }), new SecretsManager({ region })];
+  const logs = new CloudWatchLogs({ region });
+  const secrets = new SecretsManager({ region });
   await logs.createLogGroup({ logGroupName: 'flow' });
   await secrets.createSecret({ Name: 'empty' });
   await secrets.deleteSecret({ SecretId: 'empty' });
@@ -155,7 +156,8 @@ test('a load balancer loses its deletion protection', async () => {
     Name: 'web',
     Subnets: Subnets.flatMap(({ SubnetId }) => SubnetId ?? []),
   });
-  const [LoadBalancerArn, Key] = [LoadBalancers?.[0]?.LoadBalancerArn, 'deletion_protection.enabled'];
+  const LoadBalancerArn = LoadBalancers?.[0]?.LoadBalancerArn;
+  const Key = 'deletion_protection.enabled';
   await elb.modifyLoadBalancerAttributes({ LoadBalancerArn, Attributes: [{ Key, Value: 'true' }] });
   await clear(STUCK, { Type: 'AWS::ElasticLoadBalancingV2::LoadBalancer', id: LoadBalancerArn });
   expect((await elb.describeLoadBalancerAttributes({ LoadBalancerArn })).Attributes).toContainEqual({

@@ -7,7 +7,8 @@ import { DEPLOYED, LOCK_WRITES, openProject, type Project, smokeResult, UNCHANGE
 
 jest.setTimeout(900_000);
 
-const [EAST, WEST] = ['prod-us-east-1-services', 'prod-us-west-2-services'];
+const EAST = 'prod-us-east-1-services';
+const WEST = 'prod-us-west-2-services';
 const LOGIN_FAILS = 'the smoke test failed in us-east-1: sign in: POST /v1/account/login returned 500';
 let project: Project;
 

@@ -123,8 +123,10 @@ test('retries a deletion that CloudFormation rejects immediately', async () => {
 });
 
 test("deletes GuardDuty's resources from the environment's VPC, but not from other VPCs", async () => {
-  const [own, others] = [await dataVpcId(stacks), await createVpc()];
-  const [, left] = [await addGuardDutyResources(own), await addGuardDutyResources(others)];
+  const own = await dataVpcId(stacks);
+  const others = await createVpc();
+  await addGuardDutyResources(own);
+  const left = await addGuardDutyResources(others);
   const { told, left: stay } = await runDeletion(stacks);
   expect(stay).toEqual([]);
   expect(told.filter((line) => line.includes('GuardDuty'))).toEqual([
@@ -217,7 +219,8 @@ function run(parameters: readonly string[], typed: string, { environment }: Moto
     const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/destroy.ts', ...parameters], {
       env: { ...process.env, ...environment },
     });
-    let [stdout, stderr] = ['', ''];
+    let stdout = '';
+    let stderr = '';
     child.stdout.on('data', (chunk) => {
       stdout += chunk;
     });

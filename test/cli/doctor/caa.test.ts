@@ -10,7 +10,8 @@ import type { Environment } from '../../../regions/schema.ts';
 import { stackWith } from '../../support/stack-with.ts';
 import { europeanEnvironment } from '../../support/stacks/european-environment.ts';
 
-const [SERVFAIL, NXDOMAIN] = [2, 3];
+const SERVFAIL = 2;
+const NXDOMAIN = 3;
 /** Records by name, as `FLAGS TAG VALUE`. */
 type Zone = Readonly<Record<string, readonly string[] | 'SERVFAIL'>>;
 

@@ -60,7 +60,8 @@ beforeAll(async () => {
     endpoint: moto.url,
     credentials: { accessKeyId: 'moto', secretAccessKey: 'moto' },
   };
-  [ec2, iam] = [new EC2Client(settings), new IAMClient(settings)];
+  ec2 = new EC2Client(settings);
+  iam = new IAMClient(settings);
   const zone = await new Route53Client(settings).send(
     new CreateHostedZoneCommand({ Name: 'idp.example.org', CallerReference: 'one' }),
   );
@@ -346,7 +347,8 @@ test.each([
   { whose: 'ours', qualifier: 'hnb659fds', ending: 'picl-idp-deploy --toolkit-stack-name CDKToolkit' },
   { whose: "another app's", qualifier: 'others', ending: 'picl-idp-deploy' },
 ])('the bootstrap command names CDKToolkit only if it has our qualifier: $whose', async ({ qualifier, ending }) => {
-  const [cloudFormation, ssm] = [new CloudFormationClient({ region: REGION }), new SSMClient({ region: REGION })];
+  const cloudFormation = new CloudFormationClient({ region: REGION });
+  const ssm = new SSMClient({ region: REGION });
   const template = { Parameters: { Qualifier: { Type: 'String' } }, Resources: { Topic: { Type: 'AWS::SNS::Topic' } } };
   const Parameters = [{ ParameterKey: 'Qualifier', ParameterValue: qualifier }];
   const StackName = 'CDKToolkit';

@@ -12,7 +12,9 @@ import { stackWith } from '../../support/stack-with.ts';
 import { europeanEnvironment } from '../../support/stacks/european-environment.ts';
 
 const environment = europeanEnvironment();
-const [REGION, STACK, DOMAIN] = ['eu-west-1', 'perf-eu-west-1-edge', 'perf.example.net'];
+const REGION = 'eu-west-1';
+const STACK = 'perf-eu-west-1-edge';
+const DOMAIN = 'perf.example.net';
 const ZONE_ID = environment.publicZone.id;
 
 let moto: Moto;

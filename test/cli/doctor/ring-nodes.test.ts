@@ -14,7 +14,9 @@ const node = (number: number, dataCentre: string): PlannedNode => ({
   cqlPort: 9042,
   seed: true,
 });
-const [FIRST, SECOND, THIRD] = [node(1, 'east'), node(2, 'east'), node(3, 'west')];
+const FIRST = node(1, 'east');
+const SECOND = node(2, 'east');
+const THIRD = node(3, 'west');
 const PLAN: ClusterPlan = { name: 'prod', dataCentres: [], nodes: [FIRST, SECOND, THIRD] };
 
 /** @param away the downtime of ring-3 according to each responding node. */

@@ -20,7 +20,8 @@ import { simulateVolumes } from '../cassandra/ring/simulated-volumes.ts';
 
 jest.setTimeout(300_000);
 const folder = tempDir();
-const [key, file] = [join(folder, 'escrow.key'), join(folder, 'prod.escrow')];
+const key = join(folder, 'escrow.key');
+const file = join(folder, 'prod.escrow');
 const SECRETS = declaredSecrets(PROD);
 const NAMES = SECRETS.map(({ name }) => name.replace('picl-idp/prod/', ''));
 
@@ -35,7 +36,8 @@ let backupTime: number;
 beforeAll(async () => {
   moto = await startMoto({ accountId: PROD.account });
   Object.assign(process.env, moto.environment);
-  [east, west] = [new SecretsManager({ region: 'us-east-1' }), new SecretsManager({ region: 'us-west-2' })];
+  east = new SecretsManager({ region: 'us-east-1' });
+  west = new SecretsManager({ region: 'us-west-2' });
   environment = { ...PROD, backups: { escrowKey: await createKeyFile(key) } };
 });
 afterAll(async () => {
@@ -96,7 +98,8 @@ test('doctor asks for a key, and then for an export, which needs all secrets', a
   await expect(exportTo(file)).rejects.toThrow('missing or damaged: idp-key-set');
   await init();
   expect(await doctor()).toBe('fault: the secrets have never been exported');
-  [original, backupTime] = [await readAll(), Date.now()];
+  original = await readAll();
+  backupTime = Date.now();
   expect((await exportTo(file)).stdout).toContain(`exported ${SECRETS.length} secrets`);
   expect(readFileSync(file, 'utf8')).not.toContain(original['sealing-keyring']?.['limitsKey']);
   expect(await doctor()).toMatch(/^ok: /);

@@ -21,7 +21,9 @@ const escrow = (...parameters: string[]) => runInProcess([escrowCommand()], ['es
 
 test('only the private key opens an export, and only for its own environment', async () => {
   const folder = tempDir();
-  const [key, otherKey, file] = [join(folder, 'key'), join(folder, 'other'), join(folder, 'export')];
+  const key = join(folder, 'key');
+  const otherKey = join(folder, 'other');
+  const file = join(folder, 'export');
   const { escrowKey } = JSON.parse((await escrow('keygen', key, '--json')).stdout);
   expect(statSync(key).mode & 0o777).toBe(0o600);
   expect((await escrow('keygen', key)).stderr).toContain('never overwritten');
@@ -67,7 +69,9 @@ test('a box that lost its secrets gets them back, and SSM sees none of them', as
   await using cleanup = new AsyncDisposableStack();
   const aws = await startSsmAccount(dev.account, cleanup);
   const folder = tempDir();
-  const [key, file, restarts] = [join(folder, 'key'), join(folder, 'export'), join(folder, 'restarts')];
+  const key = join(folder, 'key');
+  const file = join(folder, 'export');
+  const restarts = join(folder, 'restarts');
   writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\necho "$@" >> ${restarts}\n`, { mode: 0o700 });
   process.env['PATH'] = folder + delimiter + process.env['PATH'];
   aws.dataFolder = tempDir();

@@ -97,7 +97,8 @@ describe('when main and origin/main differ', () => {
   test('the base is outdated only if HEAD lacks template changes', () => {
     const root = repository('behind');
     const first = commit(root, { [snapshot]: '200' });
-    const [unrelated, larger] = [commit(root), commit(root, { [snapshot]: '400' })];
+    const unrelated = commit(root);
+    const larger = commit(root, { [snapshot]: '400' });
     git(root, 'reset', '--hard', first);
     git(root, 'update-ref', 'refs/remotes/origin/main', unrelated);
     expect(() => requireUpToDate(root)).not.toThrow();

@@ -91,7 +91,8 @@ describe('the list of environments', () => {
 
 test('a step that fails leaves no change behind', async () => {
   const printed = jest.spyOn(console, 'error').mockImplementation(() => {});
-  const [kept, added] = [tempDir(), join(tempDir(), 'new')];
+  const kept = tempDir();
+  const added = join(tempDir(), 'new');
   for (const name of ['changed', 'removed/file']) writeFile(join(kept, name), name);
   const change = inTransaction([kept, added], async (run) => {
     for (const path of [join(kept, 'changed'), join(kept, 'a/b'), join(added, 'c')]) writeFile(path, 'new');

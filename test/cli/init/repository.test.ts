@@ -39,7 +39,8 @@ const commit = () => {
 };
 
 beforeEach(() => {
-  [root, programs] = [tempDir(), tempDir()];
+  root = tempDir();
+  programs = tempDir();
   git(root, 'init', '--initial-branch=trunk');
 });
 

@@ -39,8 +39,12 @@ beforeEach(async () => {
     witness: { nodes: [] },
     spares: [],
   } as never);
-  [store, secrets, loaded, written] = [openFileStore(folder), clusterSecrets(NODES), new Map(), []];
-  [oldInstances, pending] = [[], undefined];
+  store = openFileStore(folder);
+  secrets = clusterSecrets(NODES);
+  loaded = new Map();
+  written = [];
+  oldInstances = [];
+  pending = undefined;
   await reload('ring-1', 'ring-2');
 });
 

@@ -5,7 +5,8 @@ import type { GlobalDatabase } from '../../../cli/aws/rds.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 
-const [EAST, WEST] = ['us-east-1', 'us-west-2'] as const;
+const EAST = 'us-east-1';
+const WEST = 'us-west-2';
 const environment = environmentSchema.parse(mysqltest);
 const IDLE: GlobalDatabase = {
   resourceId: 'id',
@@ -20,7 +21,8 @@ const movingWest = (mayLoseData: boolean, isCancelling = false) => ({
   status: 'modifying',
   moving: { to: WEST, mayLoseData, isCancelling },
 });
-const [SWITCHING, FAILING_OVER] = [movingWest(false), movingWest(true)];
+const SWITCHING = movingWest(false);
+const FAILING_OVER = movingWest(true);
 
 /** The states that RDS reports, in order. `request` stands for a request, which RDS accepts only at that point. */
 let script: (GlobalDatabase | 'request')[];

@@ -34,7 +34,8 @@ import { eventually } from '../../support/until.ts';
 import { startAuroraAccount } from './support/aurora-account.ts';
 
 jest.setTimeout(1_200_000);
-const [EAST, WEST] = ['us-east-1', 'us-west-2'];
+const EAST = 'us-east-1';
+const WEST = 'us-west-2';
 const NODE = 'https://storage.example.org';
 const secret = (name: string) => `secretsmanager:picl-idp/mysqltest/${name}`;
 const journalOf = (region: string) =>
@@ -172,7 +173,9 @@ async function backUp() {
 
 test('a restore resumes after a failure, repairs the damage, and revives nothing that was revoked', async () => {
   const store = await openDbwriter();
-  const [kept, deleted, changed] = [await addAccount(store, 1), await addAccount(store, 2), await addAccount(store, 3)];
+  const kept = await addAccount(store, 1);
+  const deleted = await addAccount(store, 2);
+  const changed = await addAccount(store, 3);
   await store.addNode(SYNC_SERVICE, { node: NODE, capacity: 10 });
   const backup = await backUp();
   const command = `cluster restore mysqltest --to ${backup.time}`;

@@ -5,7 +5,8 @@ import type { AuroraWriter } from '../../../cli/mysql/aurora/access.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 
-const [EAST, WEST] = ['us-east-1', 'us-west-2'] as const;
+const EAST = 'us-east-1';
+const WEST = 'us-west-2';
 const environment = environmentSchema.parse(mysqltest);
 const day = (number: number) => new Date(Date.UTC(2026, 11, number));
 const clusterSince = (createdAt: Date) => ({

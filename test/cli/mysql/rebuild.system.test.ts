@@ -31,7 +31,8 @@ const EAST = 'us-east-1';
 const NODE = 'https://storage.example.org';
 const JOURNAL = '/picl-idp/mysqltest/journal';
 const IMPORT = 'escrow import mysqltest mysqltest.escrow --key escrow.key';
-const [UNKNOWN_ACCOUNT, INVALID_TOKEN] = [102, 110];
+const UNKNOWN_ACCOUNT = 102;
+const INVALID_TOKEN = 110;
 const secret = (name: string) => `secretsmanager:picl-idp/mysqltest/${name}`;
 
 const cleanup = new AsyncDisposableStack();
@@ -88,7 +89,8 @@ test('users sign up, the secrets are exported, and a snapshot is taken before an
   const journaledKinds = async () => (await Readable.from(journal.read(0)).toArray()).map(({ kind }) => kind);
   const stopJournaling = startJournaling(journal, { store, now: Date.now, log: SILENT });
   await eventually(async () => expect(await journaledKinds()).toContain('heartbeat'));
-  [ana, deleted] = [await secure(await plainUser(service)), await plainUser(service)];
+  ana = await secure(await plainUser(service));
+  deleted = await plainUser(service);
   await store.addNode(SYNC_SERVICE, { node: NODE, capacity: 10 });
   await assignUser(store, 'before', { node: NODE });
 

@@ -27,7 +27,9 @@ const LEFT_OUT_OF_CASSANDRA = {
 };
 
 test('a move fills every column of Cassandra and SQLite, except those that are listed', async () => {
-  const [first, cassandra, last] = [sqliteStore(), cassandraStore(), sqliteStore()];
+  const first = sqliteStore();
+  const cassandra = cassandraStore();
+  const last = sqliteStore();
   await asDbwriter(first, fill);
   await move(first, cassandra);
   const empty: Record<string, string[]> = {};

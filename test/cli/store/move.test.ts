@@ -56,7 +56,8 @@ describe.each([
   test(
     'services see the same data afterwards, and again after the way back',
     async () => {
-      const [source, target] = [await filled(createSource()), createTarget()];
+      const source = await filled(createSource());
+      const target = createTarget();
       const before = await asDbwriter(source, observe);
       const { totals } = await move(source, target);
       expect(Object.fromEntries(Object.entries(totals).map(([kind, { count }]) => [kind, count]))).toEqual(COUNTS);
@@ -108,7 +109,8 @@ describe.each([
   test(
     'new uids and message indexes are above all earlier ones',
     async () => {
-      const [source, target] = [await filled(createSource()), createTarget()];
+      const source = await filled(createSource());
+      const target = createTarget();
       await withBoth([source, target], (store) => store.raiseSequences({ uid: 2e9, messageIndex: NOW * 1000 }));
       await move(source, target);
       await asDbwriter(target, async (store) => {
@@ -122,8 +124,10 @@ describe.each([
   test(
     'undelivered events are applied and stay in the feed, and delivered ones are not repeated',
     async () => {
-      const [source, target] = [await filled(createSource()), createTarget()];
-      const [user, deletion] = [`${OWNER.uid}@${HOST}`, eventOf('delete', OWNER, NOW)];
+      const source = await filled(createSource());
+      const target = createTarget();
+      const user = `${OWNER.uid}@${HOST}`;
+      const deletion = eventOf('delete', OWNER, NOW);
       await asDbwriter(source, async (store) => {
         // The model's clock jumps ahead at each call.
         for (let call = 0; call < 10; call += 1) await store.eventsAfter(undefined, 1);
@@ -145,7 +149,9 @@ describe.each([
 test(
   'refuses a target that is not empty, an empty source, and a second move, without changing anything',
   async () => {
-    const [source, target, other] = [await filled(sqliteStore()), sqliteStore(), sqliteStore()];
+    const source = await filled(sqliteStore());
+    const target = sqliteStore();
+    const other = sqliteStore();
     await expect(move(other, target)).rejects.toThrow('has no accounts');
     await asDbwriter(other, (store) => addAccount(store, 9));
     await expect(move(source, other, { overwrite: true })).rejects.toThrow('is not empty');
@@ -163,7 +169,8 @@ test(
 test(
   'the target stays closed if another command has reopened the source meanwhile',
   async () => {
-    const [source, target] = [await filled(cassandraStore()), sqliteStore()];
+    const source = await filled(cassandraStore());
+    const target = sqliteStore();
     const other = await source.open(new AsyncDisposableStack());
     const onProgress = ({ step }: { step: string }) => void (step === 'verify' && other.setMarker(undefined));
     await expect(move(source, target, { onProgress })).rejects.toThrow('another command undid the move');
@@ -175,7 +182,8 @@ test(
 test(
   'a single changed value keeps the target closed',
   async () => {
-    const [source, target] = [await filled(cassandraStore()), sqliteStore()];
+    const source = await filled(cassandraStore());
+    const target = sqliteStore();
     await expect(move(...crashing([source, target], 6, ['write']))).rejects.toThrow('crash');
     using sqlite = new DatabaseSync(target.file);
     sqlite.exec("UPDATE closed_accounts SET sealedSecrets = sealedSecrets || '0' WHERE verified");
@@ -202,7 +210,8 @@ test(
 test(
   "keeps the stricter of two regions' limits, and messages that have the same index",
   async () => {
-    const [source, target] = [await filled(cassandraStore()), sqliteStore()];
+    const source = await filled(cassandraStore());
+    const target = sqliteStore();
     const stricter = { ...LIMIT, hits: 9, expiresAt: LIMIT.expiresAt - 1 };
     await asDbwriter(source, (store) => store.changeLimit('key', { now: NOW, change: () => stricter }), 'west');
     for (const { id } of DEVICES.slice(0, 2)) {
@@ -220,7 +229,8 @@ test(
 test(
   'a password change keeps the uid of a user whose earlier uid on Cassandra was higher',
   async () => {
-    const [source, target] = [cassandraStore(), sqliteStore()];
+    const source = cassandraStore();
+    const target = sqliteStore();
     const uid = await asDbwriter(source, async (first) => {
       await first.addNode(SYNC_SERVICE, { node: NODE, capacity: 10 });
       await assignUser(first, 'other', { node: NODE });

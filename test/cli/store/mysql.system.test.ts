@@ -58,7 +58,8 @@ test.each([
   'a dbwriter that is connected as %s can read but not write until the move is undone',
   (user, number) =>
     asDbwriter(mysqlStore(user), async (connected) => {
-      const [before, target] = [await observe(connected), sqliteStore()];
+      const before = await observe(connected);
+      const target = sqliteStore();
       await move(mysqlStore(user), target, { open: false });
       await expect(addAccount(connected, number)).rejects.toThrow();
       await expect(connected.retireUser('rekeyed')).rejects.toThrow();

@@ -11,10 +11,12 @@ import { assignUser, deleteAccount, findUser, setPassword } from '../../support/
 export const NOW = Date.now();
 const RECENT = { createdAt: NOW, lastAccessAt: NOW };
 export const NODE = 'https://a.example';
-const [REVOKED_NODE, REMOVED_NODE] = ['https://b.example', 'https://c.example'];
+const REVOKED_NODE = 'https://b.example';
+const REMOVED_NODE = 'https://c.example';
 
 export const OWNER = accountOf(1, { verified: true, normalizedEmail: 'josé@bücher.example', locale: null });
-const [CHANGED, DELETED] = [accountOf(2, { normalizedEmail: 'jose@bücher.example' }), accountOf(3)];
+const CHANGED = accountOf(2, { normalizedEmail: 'jose@bücher.example' });
+const DELETED = accountOf(3);
 const ACCOUNTS = [OWNER, CHANGED, DELETED];
 const OAUTH = { clientId: '5882386c6d801776', scope: 'profile', lineage: 'a b', origin: 'c', syncedAt: NOW };
 const SESSIONS = [OWNER, OWNER, OWNER, OWNER, CHANGED, DELETED].map((account, index) =>

@@ -33,7 +33,9 @@ const run = (box: string, ...args: string[]) => piclIdp(['store', ...args, '--da
 const moveError = async (box: string) => (await run(box, 'move', '--from', 'sqlite', '--to', 'env:prod')).stderr;
 
 test('a move needs the host and the secrets of the box, which are replaced only on request', async () => {
-  const [box, other, elsewhere] = [await createBox(), await createBox(), await createBox('other.example')];
+  const box = await createBox();
+  const other = await createBox();
+  const elsewhere = await createBox('other.example');
   expect((await run(box, 'import-secrets', 'prod')).stderr).toContain('does not exist: run npx cdk deploy');
   const keys = environmentKeysTarget(PROD);
   const nodeSecrets = keys.secrets.filter(({ kind }) => kind === 'sync-node');

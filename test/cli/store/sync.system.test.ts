@@ -87,7 +87,11 @@ async function deploy(target: TestStore = sqliteStore()) {
 }
 
 /** The uids of the box. `ANA` is also the uid of the smoke test. */
-const [ANA, FORMER_BOB, BOB, EVE, ORPHAN] = [2e9 + 1, 2e9 + 2, 2e9 + 3, 2e9 + 4, 2e9 + 5];
+const ANA = 2e9 + 1;
+const FORMER_BOB = 2e9 + 2;
+const BOB = 2e9 + 3;
+const EVE = 2e9 + 4;
+const ORPHAN = 2e9 + 5;
 
 async function put(send: SendRequest, path: string, body: object = { payload: path }) {
   expect((await send('PUT', `/storage/${path}`, { body })).status).toBe(200);
@@ -159,7 +163,8 @@ test.each([
   ['MySQL', mysqlStore],
   ['the model of Cassandra', async (): Promise<TestStore> => cassandraStore()],
 ])('with accounts on %s, users find their data under the same uid, and nobody else does', async (_name, create) => {
-  const [box, target] = [await createBox(), await deploy(await create())];
+  const box = await createBox();
+  const target = await deploy(await create());
   const before = await box.serve(observe);
   expect(await run(box, target)).toMatchObject({
     totals: { uids: { count: 3 }, collections: { count: 4 }, records: { count: 7 } },
@@ -188,7 +193,8 @@ test.each([
 });
 
 test('resumes after a crash before each write to the target, and copies a user who is over the quota', async () => {
-  const [box, target] = [await createBox(), await deploy()];
+  const box = await createBox();
+  const target = await deploy();
   const before = await box.serve(async (service) => {
     const changes = Array.from({ length: 1100 }, (_, index) => ({ id: `${index}`, payload: 'x', sortindex: index }));
     service.writer.write(
@@ -224,7 +230,8 @@ test('resumes after a crash before each write to the target, and copies a user w
 });
 
 test('finishes an interrupted commit, drops an open batch, and lets records expire meanwhile', async () => {
-  const [box, target] = [await createBox(), await deploy()];
+  const box = await createBox();
+  const target = await deploy();
   await box.serve(async ({ user, writer }) => {
     const start = (id: string) => user(BOB)('POST', '/storage/forms?batch=true', { body: [{ id, payload: id }] });
     await put(user(BOB), 'forms/expired', { ttl: 1 });
@@ -241,7 +248,8 @@ test('finishes an interrupted commit, drops an open batch, and lets records expi
 });
 
 test('a difference keeps the target closed, and an undo deletes the copy and keeps the node', async () => {
-  const [box, target] = [await createBox(), await deploy()];
+  const box = await createBox();
+  const target = await deploy();
   for (const [damage, kind] of [
     ["update records set payload = 'y' where id = 'expiring'", 'records'],
     ["update records set expires = null where id = 'expiring'", 'records'],
@@ -259,7 +267,9 @@ test('a difference keeps the target closed, and an undo deletes the copy and kee
 });
 
 test('refuses a target without its node or with an active user, and a box whose storage runs or is lost', async () => {
-  const [box, target, other] = [await createBox(), await deploy(), sqliteStore()];
+  const box = await createBox();
+  const target = await deploy();
+  const other = sqliteStore();
   await expect(run(box, other)).rejects.toThrow('run picl-idp sync init');
   await asDbwriter(other, async (store) => {
     await store.addNode(SYNC_SERVICE, { node: CLUSTER_NODE, capacity: 1 });
@@ -276,14 +286,16 @@ test('refuses a target without its node or with an active user, and a box whose 
 });
 
 test("a revocation of the box's node still gives its users new uids", async () => {
-  const [box, target] = [await createBox(), await deploy(cassandraStore())];
+  const box = await createBox();
+  const target = await deploy(cassandraStore());
   await asDbwriter(box, (store) => store.updateNode(SYNC_SERVICE, { node: NODE, revokedAt: Date.now() }));
   await run(box, target);
   expect(await asDbwriter(target, (store) => findUser(store, 'ana'))).toMatchObject({ hasNode: false });
 });
 
 test("accounts that return to the cluster keep its data instead of the box's outdated copy", async () => {
-  const [box, target] = [await createBox(), await deploy()];
+  const box = await createBox();
+  const target = await deploy();
   await run(box, target);
   await move(target, box, { overwrite: true });
   await put(cluster.user(ANA), 'bookmarks/newer');
@@ -297,7 +309,9 @@ test("accounts that return to the cluster keep its data instead of the box's out
 });
 
 test("other accounts replace the Sync data of the cluster's former users only on request", async () => {
-  const [box, other, target] = [await createBox(), await createBox(), await deploy()];
+  const box = await createBox();
+  const other = await createBox();
+  const target = await deploy();
   await run(box, target);
   const uid = await asDbwriter(target, (store) => assignUser(store, 'former', { node: CLUSTER_NODE }));
   await put(cluster.user(uid), 'tabs/record');

@@ -34,7 +34,9 @@ interface DeploymentOptions {
 
 export async function createFakeDeployment({ url, stacks, certificateArn }: DeploymentOptions): Promise<void> {
   const settings = { region: REGION, endpoint: url, credentials: { accessKeyId: 'moto', secretAccessKey: 'moto' } };
-  const [ec2, groups, kms] = [new EC2Client(settings), new AutoScalingClient(settings), new KMSClient(settings)];
+  const ec2 = new EC2Client(settings);
+  const groups = new AutoScalingClient(settings);
+  const kms = new KMSClient(settings);
   const { Subnets: [subnet] = [] } = await ec2.send(new DescribeSubnetsCommand({}));
   const LaunchTemplateName = 'any';
   const LaunchTemplateData = { ImageId: 'ami-12c6146b', InstanceType: 't3.micro' } as const;

@@ -277,7 +277,8 @@ describe('a certificate, checked by the verifier that relying services use,', ()
 
 /** Runs a script of this folder with a version of PyFxA, and returns its output. */
 async function runPyfxa(version: string, script: string, args: readonly string[]): Promise<string> {
-  const [run, folder] = [promisify(execFile), `.cache/pyfxa-${version}`];
+  const run = promisify(execFile);
+  const folder = `.cache/pyfxa-${version}`;
   await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${version}`]);
   return (await run(`${folder}/bin/python`, [`test/e2e/clients/${script}`, box.accountsUrl, ...args])).stdout.trim();
 }

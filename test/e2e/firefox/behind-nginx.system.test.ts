@@ -25,7 +25,8 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
 
 (hasFirefox() ? describe : describe.skip)('a server behind one proxy_pass, without a route to its public name', () => {
   const certificates = tempDir();
-  const [certificateFile, keyFile] = [join(certificates, 'certificate.pem'), join(certificates, 'key.pem')];
+  const certificateFile = join(certificates, 'certificate.pem');
+  const keyFile = join(certificates, 'key.pem');
   let cleanup: AsyncDisposableStack;
   let network: PrivateNetwork;
   beforeAll(() => {
@@ -96,7 +97,8 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
 
   test('syncs two profiles with local accounts', async () => {
     const box = await startBehindNginx(SYNC, CLOSED_SERVER);
-    const [first, second] = [await openProfile(SYNC.url), await openProfile(SYNC.url)];
+    const first = await openProfile(SYNC.url);
+    const second = await openProfile(SYNC.url);
     await inviteUser(box, first, ANA);
     for (const firefox of [first, second]) await signIn(firefox, ANA);
 
@@ -108,10 +110,8 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
     const box = await startBehindNginx(SYNC, ['--production', '--accounts', ACCOUNTS.url]);
     const accounts = await startBehindNginx(ACCOUNTS, [...CLOSED_SERVER, '--storage-port', '8100']);
     const preferences = { 'services.sync.tokenServerURI': `${SYNC.url}/1.0/sync/1.5` };
-    const [first, second] = [
-      await openProfile(ACCOUNTS.url, preferences),
-      await openProfile(ACCOUNTS.url, preferences),
-    ];
+    const first = await openProfile(ACCOUNTS.url, preferences);
+    const second = await openProfile(ACCOUNTS.url, preferences);
     const page = await first.browser.newPage();
     await page.goto(SYNC.url);
     expect(await page.$$eval('ol ul li', (items) => items.map(({ textContent }) => textContent))).toEqual([

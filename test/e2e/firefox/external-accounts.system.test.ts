@@ -78,7 +78,8 @@ const PREFERENCE = 'services.sync.tokenServerURI';
   });
 
   test('finds the data after a backup and restore', async () => {
-    const [backup, dataFolder] = [join(folder, 'backup.tar.gz'), join(folder, 'restored')];
+    const backup = join(folder, 'backup.tar.gz');
+    const dataFolder = join(folder, 'restored');
     await piclIdp(['backup', backup, '--data', server.dataFolder]);
     await server.stop();
     await piclIdp(['restore', backup, '--data', dataFolder]);

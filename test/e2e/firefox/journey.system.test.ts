@@ -21,7 +21,9 @@ import { signIn, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 const STEP_MS = 120_000;
 const EMAIL = 'ana@example.org';
 const FIREFOX_ID = '5882386c6d801776';
-const [PASSWORD, CHANGED, RESET] = ['the first password', 'the second password', 'the third password'];
+const PASSWORD = 'the first password';
+const CHANGED = 'the second password';
+const RESET = 'the third password';
 const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
 
 (hasFirefox() ? describe : describe.skip)('a Firefox user', () => {

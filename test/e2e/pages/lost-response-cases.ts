@@ -35,7 +35,8 @@ export function lostResponseCases(on: OpenedPages): void {
   const shownSecrets = async () => ((await on.page.locator('#secret:visible').textContent()) ?? '').split('\n');
 
   const newUser = async () => {
-    const [client, email] = [createAccountsClient({ url: on.accountsUrl }), newAddress()];
+    const client = createAccountsClient({ url: on.accountsUrl });
+    const email = newAddress();
     const session = await client.createAccount({ email, password: PASSWORD, preVerified: true, keys: true });
     const keys = await client.fetchKeys({ keyFetchToken: '', ...session });
     const { sessionToken } = session;

@@ -25,7 +25,8 @@ export function securityCases(on: OpenedPages): void {
       expect(await findViolations(on)).toEqual([]);
     };
     const newUser = async () => {
-      const [client, email] = [createAccountsClient({ url: on.accountsUrl }), newAddress()];
+      const client = createAccountsClient({ url: on.accountsUrl });
+      const email = newAddress();
       const session = await client.createAccount({ email, password: PASSWORD, preVerified: true, keys: true });
       return { client, email, keyFetchToken: '', ...session };
     };

@@ -85,7 +85,8 @@ function run(caller: 'operator' | 'administrator', ...commands: string[]): Promi
 }
 
 test('the secrets are exported and the database is backed up, and then an account is deleted', async () => {
-  [ana, deleted] = [await clients.signUp(FIRST_REGION), await clients.signUp(FIRST_REGION)];
+  ana = await clients.signUp(FIRST_REGION);
+  deleted = await clients.signUp(FIRST_REGION);
   totpSecret = await clients.enrollTotp(FIRST_REGION, ana);
   await run('operator', 'npx picl-idp escrow export $E $FILE');
   await run(

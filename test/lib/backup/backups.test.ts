@@ -80,7 +80,8 @@ describe('the backup roles', () => {
 
 describe('copies of Cassandra and Aurora', () => {
   const copies = copiesOf(fixtureEnvironment('hardened'));
-  const [own, second] = [policiesIn(hardened), policiesIn([copies])];
+  const own = policiesIn(hardened);
+  const second = policiesIn([copies]);
 
   test('each serving region copies both stores to the same region of the second account', () => {
     const destinations = hardened

@@ -301,7 +301,8 @@ function tagOfTemplate({ Properties }: Resource, key: string): string {
 
 /** Returns the resources that have a tag, and the launch templates that would put it on a root volume. */
 function resourcesWithTag({ template }: AssembledStack, tag: string): readonly string[] {
-  const [key = '', value] = [tag.slice(0, tag.indexOf('=')), tag.slice(tag.indexOf('=') + 1)];
+  const key = tag.slice(0, tag.indexOf('='));
+  const value = tag.slice(tag.indexOf('=') + 1);
   return Object.entries(template.Resources)
     .filter(([, resource]) =>
       resource.Type === 'AWS::EC2::LaunchTemplate'

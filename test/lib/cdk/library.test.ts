@@ -62,7 +62,8 @@ test('a box needs six fields, and gets the templates of its complete definition'
   // A deployed network would be replaced if this address range or slot ever changed.
   const regions = [{ name: 'us-east-1', cidr: '10.144.0.0/16', zones: [{ ...zone, slot: 3 }], ringNodes: [] }];
   const complete = { ...dev, regions, keepsData: true, budgetDollarsAMonth: 50 };
-  const [shortApp, completeApp] = [newApp(), newApp()];
+  const shortApp = newApp();
+  const completeApp = newApp();
   addIdentityService(shortApp, { environments: [short] });
   addIdentityService(completeApp, { environments: [complete] });
   expect(assemble(shortApp)).toEqual(assemble(completeApp));

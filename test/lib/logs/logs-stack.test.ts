@@ -11,10 +11,13 @@ import { createLogsFixture } from './logs-fixture.ts';
 
 const DOMAIN = 'AWS::OpenSearchService::Domain';
 const BUCKET = 'AWS::S3::Bucket';
-const [EAST, WEST, LOADTEST_EAST] = ['prod-us-east-1-logs', 'prod-us-west-2-logs', 'loadtest-us-east-1-logs'] as const;
+const EAST = 'prod-us-east-1-logs';
+const WEST = 'prod-us-west-2-logs';
+const LOADTEST_EAST = 'loadtest-us-east-1-logs';
 const prod = sharedTopology('prod');
 const loadtest = sharedTopology('loadtest');
-const [east, west] = [stackNamed(EAST, prod.stacks), stackNamed(WEST, prod.stacks)];
+const east = stackNamed(EAST, prod.stacks);
+const west = stackNamed(WEST, prod.stacks);
 const loadtestEast = stackNamed(LOADTEST_EAST, loadtest.stacks);
 const loadtestWest = stackNamed('loadtest-us-west-2-logs', loadtest.stacks);
 const domain = onlyIn(east, DOMAIN);

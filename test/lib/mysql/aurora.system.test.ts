@@ -35,11 +35,9 @@ const alone = {
 };
 /** Prod at each stage of its move. */
 const CASSANDRA = stacksAfter(withoutSync, 'prod');
-const [DECLARED, SERVING, MYSQL] = [
-  stacksAfter(declared, 'prod'),
-  stacksAfter(serving, 'prod'),
-  stacksAfter(alone, 'prod'),
-];
+const DECLARED = stacksAfter(declared, 'prod');
+const SERVING = stacksAfter(serving, 'prod');
+const MYSQL = stacksAfter(alone, 'prod');
 const ONE_REGION = stacksAfter(
   {
     mysqltest: structuredClone(mysqltest),

@@ -78,7 +78,8 @@ describe('endpoints', () => {
 describe('routes between regions', () => {
   function routesOf(environment: Environment, [here, there]: readonly [number, number]): readonly string[] {
     const scope = emptyApp();
-    const [from, to] = [regionIn(environment, here, scope), regionIn(environment, there, scope)];
+    const from = regionIn(environment, here, scope);
+    const to = regionIn(environment, there, scope);
     new PeerRoutes(from.stack, 'Routes', { here: from, there: to, connectionId: 'pcx-1' });
     const routes = resourcesIn(from.stack, 'AWS::EC2::Route').filter(
       ({ Properties }) => Properties.VpcPeeringConnectionId === 'pcx-1',
@@ -141,7 +142,8 @@ describe('routes between regions', () => {
 
   test('use a peering connection that reads the peer VPC id without an export or a custom resource', () => {
     const scope = emptyApp();
-    const [here, there] = [regionIn(PROD, 0, scope), regionIn(PROD, 1, scope)];
+    const here = regionIn(PROD, 0, scope);
+    const there = regionIn(PROD, 1, scope);
     connectRegions(here.stack, 'ToWest', { here, there });
     const { Properties } = onlyIn(here.stack, 'AWS::EC2::VPCPeeringConnection');
     expect(Properties.PeerRegion).toBe('us-west-2');

@@ -52,7 +52,8 @@ function chunksOf(information: Buffer): { readonly packedBytesMax: number; reado
 /** Decodes an LZ4 block, in which each sequence has literals followed by a back-reference. */
 function decompressLz4(chunk: Buffer): Buffer {
   const unpacked = Buffer.alloc(chunk.readInt32LE(0));
-  let [from, to] = [LENGTH_BYTES, 0];
+  let from = LENGTH_BYTES;
+  let to = 0;
   const readLength = (begun: number) => {
     let length = begun;
     for (let more = begun === CONTINUED ? FURTHER : 0; more === FURTHER; length += more) more = chunk[from++] ?? 0;

@@ -53,12 +53,8 @@ export function runIn(
     before = [],
   }: { environment?: Readonly<Record<string, string>>; before?: readonly string[] } = {},
 ): RunResult {
-  const [command = '', ...parameters] = [
-    ...before,
-    process.execPath,
-    '--disable-warning=ExperimentalWarning',
-    ...program,
-  ];
+  const commandLine = [...before, process.execPath, '--disable-warning=ExperimentalWarning', ...program];
+  const [command = '', ...parameters] = commandLine;
   const { status, stdout, stderr } = spawnSync(command, parameters, {
     cwd: folder,
     env: { ...environment },

@@ -34,7 +34,8 @@ test('two recordings share no email, account or token, so both can be applied', 
       Object.values(parameters).filter((value) => /[0-9a-f]{16}/.test(String(value))),
     );
   };
-  const [first, second] = [await keysOf(), await keysOf()];
+  const first = await keysOf();
+  const second = await keysOf();
   expect(first.length).toBeGreaterThan(3);
   expect(second.filter((value) => first.includes(value) && !/^0+/.test(String(value)))).toEqual([]);
 });

@@ -91,7 +91,8 @@ test('a shared process starts once, outlives each benchmark, and fails the curre
 test('without a common workbench, each benchmark creates its own resources', async () => {
   const begin = () => ({});
   const row = () => onBench(async (bench) => [bench.shared(begin), bench.shared(begin)] as const);
-  const [[first, again], [other]] = [await row(), await row()];
+  const [first, again] = await row();
+  const [other] = await row();
   expect(again).toBe(first);
   expect(other).not.toBe(first);
 });

@@ -113,7 +113,8 @@ import { emptyResult, lostZoneResult, MARKUP, withMarkup } from './report-fixtur
   });
 
   test('has no axe violations, in light mode with two runs and in dark mode on a phone', async () => {
-    const [first, second] = [shortened(lostZoneResult()), shortened(lostZoneResult({ slowdown: 2 }))];
+    const first = shortened(lostZoneResult());
+    const second = shortened(lostZoneResult({ slowdown: 2 }));
     expect(await violations(await open([first, { ...second, verdict: 'pass' }]))).toEqual([]);
     const phone = await open([first], { colorScheme: 'dark', viewport: { width: 320, height: 800 } });
     expect(await violations(phone)).toEqual([]);

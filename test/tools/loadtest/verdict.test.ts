@@ -31,7 +31,8 @@ type Changes = Partial<Evidence> & {
 function judge({ also, load, ms, ...changes }: Changes = {}) {
   const { steps, sliceSeconds } = planSteps({ profile: 'sustained', scale: 0.01, seconds: 300, ...load });
   const measurements = createMeasurements(sliceSeconds);
-  const [first, second] = [createRecorder(sliceSeconds), createRecorder(sliceSeconds)];
+  const first = createRecorder(sliceSeconds);
+  const second = createRecorder(sliceSeconds);
   for (let at = 0; at < 300_000; at += 1000) {
     first.started(at, 1);
     const latencies = { ...HEALTHY_MS, 'active-session': 2, 'idle-connection': 1, ...ms };

@@ -55,13 +55,15 @@ test.each([
 test('changing a step changes its hash and all later hashes, but no earlier ones', () => {
   const of = (second: string) =>
     chainHashes('base', stepsOf(bash('one', 'true'), bash('two', second), bash('three', 'true')) ?? []);
-  const [before, after] = [of('true'), of('false')];
+  const before = of('true');
+  const after = of('false');
   expect(before.map((hash, index) => hash === after[index])).toEqual([true, false, false]);
   expect(new Set(before).size).toBe(3);
 });
 
 test("returns the host's custom CA certificates without duplicates", () => {
   const certificate = (text: string) => `-----BEGIN CERTIFICATE-----\n${text}\n-----END CERTIFICATE-----\n`;
-  const [shipped, added] = [certificate('AAAA'), certificate('BBBB')];
+  const shipped = certificate('AAAA');
+  const added = certificate('BBBB');
   expect(findCustomCas([shipped + added, added.replaceAll('\n', '\r\n')], [shipped])).toEqual([added]);
 });

@@ -105,7 +105,8 @@ test('replaces a stopped instance unless the operator stopped it', () => {
 
 test('a replacement for ring-1 waits until its predecessor is removed', () => {
   const tags = { 'picl-idp:role': 'ring-node', 'picl-idp:machine': 'loadtest/ring-1' };
-  const [before, next] = [instance('i-1', { tags }), instance('i-2', { tags })];
+  const before = instance('i-1', { tags });
+  const next = instance('i-2', { tags });
   expect(stepNames([next], [container(before, { name: 'ring-1', state: 'busy' })])).toEqual([]);
   expect(stepNames([next], [])).toEqual(['boot ring-1']);
 });

@@ -160,7 +160,8 @@ describe('reports an error for', () => {
   });
 
   test('a name collision, even if the service API would accept it', async () => {
-    const [one, other] = [stackWith('one', { Mails: queue }), stackWith('other', { Letters: queue })];
+    const one = stackWith('one', { Mails: queue });
+    const other = stackWith('other', { Letters: queue });
     expect(await messagesOf(one, other)).toEqual([
       expect.stringMatching(/^Letters: http.*\/mails is taken by one\/Mails$/),
     ]);

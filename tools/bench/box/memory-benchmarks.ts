@@ -71,7 +71,8 @@ export const boxPeak: Benchmark = {
       (await readdir(backupFolder)).length > 0 ? undefined : 'no backup runs',
     );
 
-    let [logins, isDone] = [0, false];
+    let logins = 0;
+    let isDone = false;
     const syncing = uploadAll(storage, uid, bodies).then(() => readPages(storage, uid));
     const work = Promise.all([syncing, watchBackup(pid, backupFolder)]).finally(() => {
       isDone = true;

@@ -30,7 +30,8 @@ export function send(service: StorageEndpoint, { uid, method, path, body }: User
   };
   return new Promise((resolve, reject) => {
     const request = httpRequest(service.url + resource, { method, headers, agent }, (response) => {
-      let [bytes, start] = [0, ''];
+      let bytes = 0;
+      let start = '';
       response.on('data', (chunk: Buffer) => {
         if (bytes === 0) start = chunk.toString('utf8', 0, 1000);
         bytes += chunk.length;

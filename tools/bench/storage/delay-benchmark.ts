@@ -16,7 +16,8 @@ import {
   measureBystanderLatency,
 } from './heavy-user.ts';
 
-const [HEAVY_UID, BYSTANDER_UID] = [1, 2];
+const HEAVY_UID = 1;
+const BYSTANDER_UID = 2;
 
 export const storageDelay: Benchmark = {
   name: 'storage.delay',

@@ -60,7 +60,8 @@ export const storageMemory: Benchmark = {
     const { pid } = service.services.process('syncstorage');
     const bodies = buildUploadBodies(bench.count(RECORDS));
     const initialMb = await measureTreeMemory(pid);
-    let [value, isDone] = [initialMb, false];
+    let value = initialMb;
+    let isDone = false;
     const trackPeakMemory = async () => {
       for (; !isDone; await wait(MEMORY_POLL_MS)) value = Math.max(value, await measureTreeMemory(pid));
     };

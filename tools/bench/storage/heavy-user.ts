@@ -140,7 +140,8 @@ export async function measureBystanderLatency(
   load: Load,
   request: (count: number) => Promise<unknown>,
 ): Promise<number> {
-  let [maxLatencyMs, isDone] = [0, false];
+  let maxLatencyMs = 0;
+  let isDone = false;
   const runBystander = async () => {
     for (let count = 0; !isDone; count += 1) {
       const startedAt = performance.now();

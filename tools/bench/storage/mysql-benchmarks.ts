@@ -81,7 +81,8 @@ export const mysqlStorageGrowth: Benchmark = {
       await uploadOnce(storage, users, INCREMENTAL_RECORDS);
       return { reads: readWorkload(storage, users), uploads: uploadWorkload(storage, users, INCREMENTAL_RECORDS) };
     };
-    const [small, large] = [await start(bench.count(USERS)), await start(bench.count(10 * USERS))];
+    const small = await start(bench.count(USERS));
+    const large = await start(bench.count(10 * USERS));
     const compare = async (kind: 'reads' | 'uploads') => {
       for (const workloads of [small, large]) await measureRate(bench, { ...workloads[kind], sampleMs: WARM_UP_MS });
       return compareWithBaseline(bench, {
@@ -89,7 +90,8 @@ export const mysqlStorageGrowth: Benchmark = {
         measure: () => measureRate(bench, fromRandomUser(large[kind])),
       });
     };
-    const [reads, uploads] = [await compare('reads'), await compare('uploads')];
+    const reads = await compare('reads');
+    const uploads = await compare('uploads');
     const details = [`reads: ${reads.ratio.toFixed(2)}, uploads: ${uploads.ratio.toFixed(2)}`];
     return { ...(reads.ratio < uploads.ratio ? reads : uploads), unit: 'requests/s', details };
   },

@@ -41,7 +41,8 @@ export async function createDatabase(
   const admin = server ?? (await bench.shared(startServer));
   const name = `picl_bench_${randomBytes(6).toString('hex')}`;
   const url = new URL(`/${name}`, admin.url).href;
-  const [onServer, onDatabase] = [connectAsOperator(admin.url, admin.login), connectAsOperator(url, admin.login)];
+  const onServer = connectAsOperator(admin.url, admin.login);
+  const onDatabase = connectAsOperator(url, admin.login);
   bench.addCleanup(() => Promise.all([onServer.close(), onDatabase.close()]));
   await sql`create database ${sql.id(name)} collate ${sql.raw(COLLATION)}`.execute(onServer.database);
   bench.addCleanup(async () => {

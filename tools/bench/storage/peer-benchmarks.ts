@@ -66,7 +66,8 @@ const peerFirstSync: Benchmark = {
   run: async (bench) => {
     const { ours, peer } = await bench.shared(startBoth);
     const records = bench.isBrief ? BRIEF_FIRST_SYNC_RECORDS : FIRST_SYNC_RECORDS;
-    const [ourSyncs, peerSyncs] = [createFirstSyncs(ours, records), createFirstSyncs(peer, records)];
+    const ourSyncs = createFirstSyncs(ours, records);
+    const peerSyncs = createFirstSyncs(peer, records);
     const result = await compareWithBaseline(bench, {
       measureBaseline: peerSyncs.measure,
       measure: ourSyncs.measure,
@@ -87,7 +88,8 @@ const peerDownload: Benchmark = {
       await uploadAll(server, DOWNLOAD_UID, buildUploadBodies(records));
       assertSameRecords(server.url, await readPages(server, DOWNLOAD_UID), generateRecords(0, records));
       const measure = async () => {
-        const [startedAt, downloads] = [performance.now(), bench.isBrief ? 1 : DOWNLOADS_PER_ROUND];
+        const startedAt = performance.now();
+        const downloads = bench.isBrief ? 1 : DOWNLOADS_PER_ROUND;
         for (let download = 0; download < downloads; download += 1) await readPages(server, DOWNLOAD_UID);
         return (1000 * records * downloads) / (performance.now() - startedAt);
       };
@@ -128,7 +130,8 @@ async function compareRates(bench: Workbench, workloadOf: (server: StorageEndpoi
 }
 
 function createFirstSyncs(server: StorageEndpoint, records: number) {
-  const [bodies, expected] = [buildUploadBodies(records), generateRecords(0, records)];
+  const bodies = buildUploadBodies(records);
+  const expected = generateRecords(0, records);
   const uploadMs: number[] = [];
   const downloadMs: number[] = [];
   return {

@@ -67,7 +67,8 @@ export const storageGrowth: Benchmark = {
       const users = bench.count(fullUserCount);
       bench.progress(`filling: ${users} users`);
       const storage = await startStorage(bench, { users, recordsEach: bench.count(RECORDS_PER_USER) });
-      const [reads, writes] = [readWorkload(storage, users), uploadWorkload(storage, users, INCREMENTAL_RECORDS)];
+      const reads = readWorkload(storage, users);
+      const writes = uploadWorkload(storage, users, INCREMENTAL_RECORDS);
       const meter = createCpuMeter(storage.services);
       // The harmonic mean is the rate of an even mix of reads and writes.
       const measureMixedRate = async () =>
@@ -79,7 +80,8 @@ export const storageGrowth: Benchmark = {
           responseCount += (await measureRate(bench, workload)) * (bench.ms(SAMPLE_MS) / 1000);
       return { measureMixedRate, meter };
     };
-    const [small, large] = [await startWarmedService(FEW_USERS), await startWarmedService(MANY_USERS)];
+    const small = await startWarmedService(FEW_USERS);
+    const large = await startWarmedService(MANY_USERS);
     const result = await compareWithBaseline(bench, {
       measureBaseline: small.measureMixedRate,
       measure: large.measureMixedRate,

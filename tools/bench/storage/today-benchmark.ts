@@ -26,7 +26,8 @@ export const mysqlStorageToday: Benchmark = {
   lowerIsBetter: true,
   missing: missingBaseCheckout,
   run: async (bench) => {
-    const [base, ours] = [await startMeasured(bench, readBaseCheckout()), await startMeasured(bench)];
+    const base = await startMeasured(bench, readBaseCheckout());
+    const ours = await startMeasured(bench);
     const result = await compareWithBaseline(bench, {
       measureBaseline: base.measure,
       measure: ours.measure,
@@ -38,7 +39,8 @@ export const mysqlStorageToday: Benchmark = {
 async function startMeasured(bench: Workbench, checkout?: string) {
   const users = bench.count(USERS);
   const storage = await startStorage(bench, { users, recordsEach: 100, mysql: await createDatabase(bench), checkout });
-  const [service, mysqld] = [storage.services.process('syncstorage'), await bench.shared(startServer)];
+  const service = storage.services.process('syncstorage');
+  const mysqld = await bench.shared(startServer);
   const readCpu = async () => ({ serviceMs: await readCpuMs(service.pid), mysqldMs: await readCpuMs(mysqld.pid) });
   const loads = (await planLoads(storage, users)).map((load) => ({ load, requests: 0, serviceMs: 0, mysqldMs: 0 }));
   /** @returns the CPU time of both processes for an average request, in ms */
@@ -50,7 +52,8 @@ async function startMeasured(bench: Workbench, checkout?: string) {
       checkedRate(report);
       await wait(bench.ms(SETTLE_MS));
       const after = await readCpu();
-      const [serviceMs, mysqldMs] = [after.serviceMs - before.serviceMs, after.mysqldMs - before.mysqldMs];
+      const serviceMs = after.serviceMs - before.serviceMs;
+      const mysqldMs = after.mysqldMs - before.mysqldMs;
       total.requests += report.answered;
       total.serviceMs += serviceMs;
       total.mysqldMs += mysqldMs;

@@ -24,11 +24,9 @@ const USER = { email: 'recorded.user@example.org', password: 'a long password' }
 await using cleanups = new AsyncDisposableStack();
 const stopLater = <Part extends { stop(): Promise<unknown> }>(part: Part) =>
   cleanups.adopt(part, async () => void (await part.stop()));
-const [accounts, tokens, storage] = [
-  stopLater(await startRecordingForwarder()),
-  stopLater(await startRecordingForwarder()),
-  stopLater(await startRecordingForwarder()),
-];
+const accounts = stopLater(await startRecordingForwarder());
+const tokens = stopLater(await startRecordingForwarder());
+const storage = stopLater(await startRecordingForwarder());
 const box = stopLater(
   await startBox({
     parameters: ['--public-url', accounts.url, '--token-url', tokens.url, '--storage-url', storage.url],

@@ -11,7 +11,9 @@ type Line = readonly [label: string, values: Series | undefined, color: string |
 type Chart = readonly [title: string, ...lines: Line[]];
 
 // Canvas colors are legible on both the light and the dark background.
-const [BLUE, GRAY, RED] = ['#3b82f6', '#7b8491', '#e5484d'];
+const BLUE = '#3b82f6';
+const GRAY = '#7b8491';
+const RED = '#e5484d';
 const COLORS = [BLUE, '#d97706', '#0d9f8f', '#a862ea', '#db5a9b', '#7c9a1e'];
 const TICK_SECONDS = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 86_400];
 const LOG_AXIS_TICKS = [1, 10, 100, 1000, 10_000, 100_000];
@@ -57,10 +59,12 @@ function buildCharts({ timeline }: Run, selected?: string): Chart[] {
 
 /** Draws a labeled gray line at the start of each load step, and a labeled red band for each injected fault. */
 function drawMarks(plot: uPlot, { steps, faults }: Run): void {
-  const [{ ctx, bbox }, pixelRatio] = [plot, uPlot.pxRatio];
+  const { ctx, bbox } = plot;
+  const pixelRatio = uPlot.pxRatio;
   const mark = (name: string, from: number, to: number, color: string, top: number) => {
     const [left = 0, right = 0] = [from, Math.min(to, endSeconds)].map((at) => plot.valToPos(at, 'x', true));
-    const [height, textWidth] = [bbox.top + bbox.height - top, ctx.measureText(name).width + 5 * pixelRatio];
+    const height = bbox.top + bbox.height - top;
+    const textWidth = ctx.measureText(name).width + 5 * pixelRatio;
     Object.assign(ctx, { fillStyle: color, globalAlpha: 0.1 });
     if (color === RED) ctx.fillRect(left, top, right - left, height);
     ctx.globalAlpha = 0.5;

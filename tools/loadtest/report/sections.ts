@@ -144,7 +144,8 @@ function networkSection(runs: Runs): Html {
     Samples: (row: { samples: number }) => row.samples,
     ...percentileColumns((row: Percentiles) => row),
   };
-  const [lags, hops] = [runs.map((run) => run.replicationLag), runs.map((run) => (run.hop ? [run.hop] : []))];
+  const lags = runs.map((run) => run.replicationLag);
+  const hops = runs.map((run) => (run.hop ? [run.hop] : []));
   const lag = table('Replication lag, in ms', lags, { Direction: (row) => `${row.from} → ${row.to}`, ...columns });
   const hop = table('Hop from webhead to keysigner, in ms', hops, { Via: (row) => row.via, ...columns });
   return section('Replication and load balancer', [lag, hop], 'Neither was measured on this target.');
@@ -169,7 +170,8 @@ function costSection(runs: Runs): Html {
 }
 
 function setupSection(runs: Runs): Html {
-  const [generators, instances] = [runs.map((run) => run.generators), runs.map((run) => run.instances)];
+  const generators = runs.map((run) => run.generators);
+  const instances = runs.map((run) => run.instances);
   const generatorTable = table('Generators', generators, {
     Name: (row) => row.name,
     CPU: (row) => row.cpu,

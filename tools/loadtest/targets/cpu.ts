@@ -62,7 +62,8 @@ export function cpuOfBox(pid: number): MeasureCpu {
 async function measureMainThread(pid: string, seconds: number, signal: AbortSignal): Promise<number> {
   const readStat = () => readProcFile(`${pid}/task/${pid}/stat`);
   const initialCpuMs = parseCpuMs(await readStat());
-  let [samples, diskWaits] = [0, 0];
+  let samples = 0;
+  let diskWaits = 0;
   const timer = setInterval(async () => {
     samples += 1;
     if ((await readStat()).includes(') D ')) diskWaits += 1;

@@ -64,7 +64,8 @@ export function boxTarget(options: BoxOptions = {}): Target {
     open: async (requirements, context) => {
       const folder = await mkdtemp(join(tmpdir(), 'picl-idp-loadtest-'));
       context.defer(() => rm(folder, { recursive: true, force: true }));
-      const [dataDir, secretFile] = [join(folder, 'data'), join(folder, 'seed.json')];
+      const dataDir = join(folder, 'data');
+      const secretFile = join(folder, 'seed.json');
       await writeFile(secretFile, JSON.stringify({ x: generateDsaPrivateKeyHex() }), { mode: 0o600 });
       const secret = `file:${secretFile}`;
       const assignSyncData = fill ? await fillSyncData(dataDir, requirements.accounts, context) : undefined;

@@ -74,7 +74,8 @@ function outputPaths(unit: string): { out: string; err: string } {
 async function followOutput(instance: Instance, name: string, onLine: (line: string) => void, signal: AbortSignal) {
   const { out, err } = outputPaths(name);
   const decoder = new StringDecoder();
-  let [offset, partialLine] = [0, ''];
+  let offset = 0;
+  let partialLine = '';
   for (;;) {
     // Read the state before the output. If the program had already exited, the output is then known to be complete.
     const script = `systemctl show --property=SubState --value ${name}; tail -c +${offset + 1} ${out} | head -c ${CHUNK_BYTES} | base64 -w0`;

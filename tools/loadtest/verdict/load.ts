@@ -117,7 +117,8 @@ export function lagByDirection(evidence: Evidence) {
   return [...Map.groupBy(samples, ({ from, to }) => `${from} ${to}`).values()].flatMap((directionSamples) => {
     const histogram = createHistogram();
     for (const { ms } of directionSamples) recordMs(histogram, ms);
-    const [first, percentiles] = [directionSamples[0], percentilesOf(histogram)];
+    const first = directionSamples[0];
+    const percentiles = percentilesOf(histogram);
     if (first === undefined || percentiles === null) return [];
     return {
       from: first.from,

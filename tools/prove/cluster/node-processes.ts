@@ -108,7 +108,8 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     if (argumentsFile === undefined) return;
     const log = openSync(join(folder, 'log'), 'a');
     // `--pdeathsig` kills the node if the supervisor is killed.
-    const [command = '', ...prefixArgs] = [...network.within(node), 'setpriv', '--pdeathsig', 'KILL', 'java'];
+    const commandLine = [...network.within(node), 'setpriv', '--pdeathsig', 'KILL', 'java'];
+    const [command = '', ...prefixArgs] = commandLine;
     // Java unpacks libraries into its temp directory, and leaves them there when it is killed.
     const child = spawn(
       command,

@@ -105,7 +105,8 @@ function nonMonotonicReads(log: AccountLog, history: History): readonly Violatio
   const localReads = observations.filter(
     ({ seen, region, invokedAt }) => invokedAt > visibleFrom(log, seen.uid, { region, history }),
   );
-  const [invokedAt, completedAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+  const invokedAt = Number.POSITIVE_INFINITY;
+  const completedAt = Number.POSITIVE_INFINITY;
   const finalObservations: readonly Observation[] = log.finalStates.flatMap(({ region, seen }) =>
     seen === undefined ? [] : [{ id: `the end in ${region}`, region, invokedAt, completedAt, seen }],
   );

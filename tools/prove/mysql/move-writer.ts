@@ -58,7 +58,10 @@ export const promote: Scenario<MysqlEnvironment> = {
     const { writer: old, replica: promoted } = pair.roles();
     const countOldAccounts = async () =>
       Number((await pair.query(old, 'select count(*) as n from accounts'))[0]?.['n']);
-    let [cutAt, promotedAt, reportedAt, lateWrites] = [0, 0, 0, 0];
+    let cutAt = 0;
+    let promotedAt = 0;
+    let reportedAt = 0;
+    let lateWrites = 0;
     const { signUps, findings } = await whileSigningUp(context, async (served) => {
       await served(regions);
       link.cut();

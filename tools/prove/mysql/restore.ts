@@ -28,7 +28,8 @@ export const restore: Scenario<MysqlEnvironment> = {
   run: async ({ environment, runName }) => {
     const { pair, regions } = environment;
     const { writer } = pair.roles();
-    const [services, store] = [await environment.services(), await environment.store(writer)];
+    const services = await environment.services();
+    const store = await environment.store(writer);
     const generationOf = async (email: string) => (await store.accountByEmail(email, 'unconfirmed'))?.generation ?? 0;
     const sets = await Promise.all(
       regions.map((region) => createAccountSet(services, regionClient(services, region), `${runName}-${region}`)),

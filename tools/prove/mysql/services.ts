@@ -35,7 +35,8 @@ export async function startMysqlServices(
     const ports = await findPorts({ dbwriter: 0, tokenserver: 0 });
     return { ...ports, proxy: await link.forward(ports.dbwriter) };
   };
-  const [first, second] = [await allocate(), await allocate()];
+  const first = await allocate();
+  const second = await allocate();
   const portsOf = (region: string) => (region === REGIONS[0] ? first : second);
   const journal = `file:${join(pair.server(REGIONS[0]).folder, 'journal')}`;
   const signingFile = join(pair.server(REGIONS[0]).folder, 'signing.json');

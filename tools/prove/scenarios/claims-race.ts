@@ -27,7 +27,8 @@ export const createClaimsRace = <Environment extends StoreEnvironment>(
     const { scale, runName, progress } = context;
     const targetCreates = scaled(CREATES, scale, { atLeast: 200 });
     const deadline = performance.now() + TIMEOUT_MINUTES * 60_000;
-    let [emails, creates] = [0, 0];
+    let emails = 0;
+    let creates = 0;
     const recorded = await runWhileKillingNodes(
       context,
       async (testbed, hasEnoughKills) => {

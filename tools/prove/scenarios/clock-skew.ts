@@ -102,7 +102,8 @@ const CHANGES: Readonly<Record<string, Change>> = {
   'a one-time token that a later one replaces': async ({ ahead, later, account }) => {
     const kind = 'accountResetToken';
     const { normalizedEmail } = account;
-    const [first, second] = [newToken(account, kind, ahead.testbed), newToken(account, kind, later.testbed)];
+    const first = newToken(account, kind, ahead.testbed);
+    const second = newToken(account, kind, later.testbed);
     await ahead.store.createOneTimeToken(first, { normalizedEmail });
     await waitForReplication();
     await later.store.createOneTimeToken(second, { normalizedEmail });

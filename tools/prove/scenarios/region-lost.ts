@@ -114,10 +114,8 @@ function checkFailureRate(
   load: Load,
   { home, from, to, fencedAt }: { home: string; from: number; to: number; fencedAt: number },
 ) {
-  const [beforeFence, afterFence] = [
-    summarizeLoad(load, { from, to: fencedAt }, home),
-    summarizeLoad(load, { from: fencedAt, to }, home),
-  ];
+  const beforeFence = summarizeLoad(load, { from, to: fencedAt }, home);
+  const afterFence = summarizeLoad(load, { from: fencedAt, to }, home);
   const formatSummary = ({ asked: requestCount, failed, endings: failuresByOutcome }: LoadSummary) =>
     [
       `${failed} of ${requestCount} failed`,

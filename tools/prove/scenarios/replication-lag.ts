@@ -49,7 +49,8 @@ export const replicationLag: Scenario = {
         claims: computePercentiles(lwtLags),
       };
     }
-    const [sessionPercentiles, lwtPercentiles] = [computePercentiles(allSessionLags), computePercentiles(allLwtLags)];
+    const sessionPercentiles = computePercentiles(allSessionLags);
+    const lwtPercentiles = computePercentiles(allLwtLags);
     return {
       tried: `${allSessionLags.length} sessions written at LOCAL_QUORUM and ${allLwtLags.length} passwords set at SERIAL, half each way, read at LOCAL_QUORUM in the other region`,
       findings: [

@@ -145,7 +145,8 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
 export function failureRuns(results: readonly LoadResult[]): readonly FailureRun[] {
   const inOrder = results.toSorted((left, right) => left.sentAt - right.sentAt);
   return [...Map.groupBy(inOrder, ({ kind }) => kind)].map(([kind, ofKind]) => {
-    let [run, length] = [0, 0];
+    let run = 0;
+    let length = 0;
     for (const { outcome } of ofKind) {
       run = outcome === 'served' ? 0 : run + 1;
       length = Math.max(length, run);

@@ -35,7 +35,8 @@ export async function raceForClaims(
   { atOnce, name, shouldContinue }: { atOnce: number; name: string; shouldContinue: (creates: number) => boolean },
 ): Promise<ClaimRaces> {
   const recorder = createRecorder(testbed.clock, name);
-  let [emails, creates] = [0, 0];
+  let emails = 0;
+  let creates = 0;
   function* generateRaces() {
     while (shouldContinue(creates)) {
       const kind = RACE_KINDS[emails % RACE_KINDS.length] ?? 'free';

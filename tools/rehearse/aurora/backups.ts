@@ -83,7 +83,8 @@ export function backupOperations({ moto, database, restored, onRestored, onDelet
       return backup && restore(call, backup);
     },
     'rds:ModifyDBCluster': (call) => {
-      const [member, password] = [memberIn(restored, call), stringParameter(call, 'MasterUserPassword')];
+      const member = memberIn(restored, call);
+      const password = stringParameter(call, 'MasterUserPassword');
       if (member === undefined || password === undefined) return undefined;
       const change = () => query(member.admin.database, 'alter user operator identified by ?', [password]);
       setTimeout(() => change().catch(console.error), PASSWORD_DELAY_MS);

@@ -149,7 +149,8 @@ function describeChangeSet({ id, name, createdAt, entry, desired }: ChangeSet) {
 /** Lists direct changes only, and does not predict replacements. */
 function describeChanges(deployed: Template, desired: Template) {
   return Object.entries({ ...deployed.Resources, ...desired.Resources }).flatMap(([id, { Type }]) => {
-    const [before, after] = [deployed.Resources[id], desired.Resources[id]];
+    const before = deployed.Resources[id];
+    const after = desired.Resources[id];
     if (isDeepStrictEqual(before, after)) return [];
     const names = before && after ? changedPropertyNames(before.Properties ?? {}, after.Properties ?? {}) : [];
     const member = names.map((Name) => ({

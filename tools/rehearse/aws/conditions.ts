@@ -56,7 +56,8 @@ export function matchesWildcard(pattern: string, text: string): boolean {
 /** ARN operators compare the six parts of an ARN separately. */
 function matchesArn(pattern: string, arn: string): boolean {
   const partsOf = (text: string) => /^([^:]*):([^:]*):([^:]*):([^:]*):([^:]*):(.*)$/.exec(text)?.slice(1) ?? [];
-  const [patterns, parts] = [partsOf(pattern), partsOf(arn)];
+  const patterns = partsOf(pattern);
+  const parts = partsOf(arn);
   return parts.length > 0 && parts.every((part, index) => matchesWildcard(patterns[index] ?? '', part));
 }
 

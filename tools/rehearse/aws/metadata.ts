@@ -89,7 +89,8 @@ function createTokenIssuer() {
     },
     isValid: (address: string, token: string | string[] | undefined) => {
       const [expiresAt = '', signature = ''] = String(token ?? '').split('.');
-      const [expected, actual] = [Buffer.from(sign(address, expiresAt)), Buffer.from(signature)];
+      const expected = Buffer.from(sign(address, expiresAt));
+      const actual = Buffer.from(signature);
       return expected.length === actual.length && timingSafeEqual(expected, actual) && Number(expiresAt) > Date.now();
     },
   };

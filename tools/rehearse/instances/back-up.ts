@@ -18,7 +18,8 @@ export async function backUp(
 ): Promise<void> {
   for (const { name, instance, container } of [...members.values()]) {
     const { region, tags } = instance;
-    const [initPid, volumeId] = [container?.initPid, container?.volumeIds[0]];
+    const initPid = container?.initPid;
+    const volumeId = container?.volumeIds[0];
     if (tags['picl-idp:role'] !== 'ring-node' || initPid === undefined || volumeId === undefined) continue;
     const callEc2 = (operation: string, parameters: object) =>
       moto.call({ service: 'ec2', region, operation, parameters });

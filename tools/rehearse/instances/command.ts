@@ -53,7 +53,8 @@ export async function runInContainer(
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
-  const [stdout, stderr] = [captureOutput(child.stdout), captureOutput(child.stderr)];
+  const stdout = captureOutput(child.stdout);
+  const stderr = captureOutput(child.stderr);
   let timedOut = false;
   const timer = setTimeout(() => {
     timedOut = true;

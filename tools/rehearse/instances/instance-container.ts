@@ -69,7 +69,8 @@ export function createInstanceContainer(
   { network, volumes, folder }: InstanceContainerDeps,
 ): InstanceContainer {
   const { name, instance: initialInstance, image } = options;
-  const [directory, writableLayer] = [join(folder, name), join(folder, name, 'upper')];
+  const directory = join(folder, name);
+  const writableLayer = join(folder, name, 'upper');
   const links = createInstanceLinks(options, network);
   let volumeIds: readonly string[] = [];
   let container: Container | undefined;

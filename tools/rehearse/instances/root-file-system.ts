@@ -163,7 +163,8 @@ export async function writeInstanceFiles(
   // On Ubuntu, systemd-resolved resolves the local host name. This entry does the same.
   await write(join(upper, 'etc/hosts'), `127.0.0.1 localhost\n::1 localhost\n${address} ${hostname}\n`);
   await write(join(upper, 'etc/resolv.conf'), `nameserver ${nameServer}\n`);
-  const [total, free] = [memoryMiB * 1024, Math.round(memoryMiB * 1024 * 0.75)];
+  const total = memoryMiB * 1024;
+  const free = Math.round(memoryMiB * 1024 * 0.75);
   const meminfoKiB = {
     MemTotal: total,
     MemFree: free,
@@ -184,7 +185,8 @@ export async function mountRoot(
   lower: readonly string[],
   { folder, upper }: { readonly folder: string; readonly upper: string },
 ): Promise<string> {
-  const [root, work] = [join(folder, 'root'), join(folder, 'work')];
+  const root = join(folder, 'root');
+  const work = join(folder, 'work');
   for (const directory of [root, work, upper]) await mkdir(directory, { recursive: true });
   const options = `lowerdir=${lower.join(':')},upperdir=${upper},workdir=${work}`;
   await runOnHost('mount', '-t', 'overlay', 'overlay', '-o', options, root);

@@ -37,7 +37,8 @@ export async function startHaproxy(
   config: string,
   { folder, control, namespace, previous }: HaproxyOptions,
 ): Promise<Haproxy> {
-  const [configFile, logFile] = [join(folder, 'haproxy.cfg'), join(folder, 'haproxy.log')];
+  const configFile = join(folder, 'haproxy.cfg');
+  const logFile = join(folder, 'haproxy.log');
   await writeFile(configFile, config);
   const logDescriptor = openSync(logFile, 'a');
   const nsenterPrefix = namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`];

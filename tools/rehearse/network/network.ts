@@ -244,10 +244,8 @@ class VpcEmulator {
     const addresses = new Set(links.map(({ address }) => address));
     const movedLinks: AttachedLink[] = [];
     for (const [name, hostLinks] of this.#hosts) {
-      const [keptLinks, movingLinks] = [
-        hostLinks.filter((link) => !addresses.has(link.address)),
-        hostLinks.filter((link) => addresses.has(link.address)),
-      ];
+      const keptLinks = hostLinks.filter((link) => !addresses.has(link.address));
+      const movingLinks = hostLinks.filter((link) => addresses.has(link.address));
       if (movingLinks.length > 0) this.#hosts.set(name, keptLinks);
       movedLinks.push(...movingLinks);
     }

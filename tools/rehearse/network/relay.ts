@@ -23,7 +23,8 @@ export interface Relay {
 
 /** @throws Error if the devices cannot be created. */
 export async function startRelay(devices: readonly [string, string], initialDelayMs: number): Promise<Relay> {
-  const [command, ...parameters] = [...REALTIME, 'python3', RELAY_SCRIPT, ...devices] as const;
+  const commandLine = [...REALTIME, 'python3', RELAY_SCRIPT, ...devices] as const;
+  const [command, ...parameters] = commandLine;
   // The relay exits when its stdin closes, so it never outlives this process.
   const child = spawn(command, parameters, { stdio: ['pipe', 'pipe', 'inherit'] });
   const exited = once(child, 'exit');

@@ -34,7 +34,8 @@ export async function startOpenSearchDomain(
     ca.issue(domainHostNames(registry, domain)),
     network.addHost(namespace, [link]),
   ]);
-  const [control, pem] = [join(FOLDER, 'control.sock'), join(FOLDER, 'domain.pem')];
+  const control = join(FOLDER, 'control.sock');
+  const pem = join(FOLDER, 'domain.pem');
   await writeFile(pem, `${certificate.trim()}\n${privateKey.trim()}\n`, { mode: 0o600 });
   // HAProxy listens in the domain's namespace and connects to OpenSearch in this process's namespace.
   const haproxyConfig = `global

@@ -34,7 +34,8 @@ export function createSqlImport(
       database.transaction().execute(async (transaction) => {
         const table = tableOf(kind, accountsTable());
         const insert: Insert = async (rows, columns = Object.keys(rows[0] ?? {})) => {
-          const [names, tuple] = [columns.map((name) => `\`${name}\``), `(${columns.map(() => '?')})`];
+          const names = columns.map((name) => `\`${name}\``);
+          const tuple = `(${columns.map(() => '?')})`;
           for (let start = 0; start < rows.length; start += ROWS_PER_STATEMENT[dialect]) {
             const batch = rows.slice(start, start + ROWS_PER_STATEMENT[dialect]);
             const values = toSqlValues(batch as Row[], columns);

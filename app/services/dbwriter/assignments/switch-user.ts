@@ -23,7 +23,8 @@ export async function switchUser(
     parsedUser && parsedUser.kept === undefined ? await store.accountByUid(parsedUser.uid, REQUESTER) : undefined;
   if (account === undefined) return { outcome: 'unknown-user' };
   const keptUserName = keptUser(email, set);
-  const [current, kept] = [await findUser(email), await findUser(keptUserName)];
+  const current = await findUser(email);
+  const kept = await findUser(keptUserName);
   if (current?.generation === RETIRED_GENERATION) return { outcome: 'retired-user' };
   if (kept === undefined || !isLive(kept)) return { outcome: 'no-kept-data' };
   // Reject data that is encrypted with an old key. The next sign-in would replace the data set, and the next purge

@@ -103,7 +103,8 @@ export function createDelivery({ client, refused: deadLetterFile, postpone, log 
   /** Bisects a rejected batch to find the offending line. */
   const bisect = async (lines: readonly LineToStore[], attempt: Attempt): Promise<readonly LineResult[]> => {
     const middle = lines.length >> 1;
-    const [first, second] = [lines.slice(0, middle), lines.slice(middle)];
+    const first = lines.slice(0, middle);
+    const second = lines.slice(middle);
     const remaining = await tryOnce(first, attempt);
     const isServerFailing = remaining.length >= MAX_SINGLE_REJECTIONS && lastStoredAt < attempt.at;
     return [...remaining, ...(isServerFailing ? withoutResponse(second) : await tryOnce(second, attempt))];

@@ -138,7 +138,9 @@ function isAbsentOrWithin(value: unknown, min: number, max: number): value is nu
  */
 function checkJsonShape(text: string): void {
   const tokens = /["[\]{},]/g;
-  let [depth, values, strings] = [0, 0, 0];
+  let depth = 0;
+  let values = 0;
+  let strings = 0;
   for (let token = tokens.exec(text); token !== null; token = tokens.exec(text)) {
     if (token[0] === '"') {
       strings += 1;

@@ -97,10 +97,12 @@ export class Listing {
 
   /** @returns the position of the last of `count` records after `start`, or undefined if there are fewer */
   *#seek(start: Position | undefined, count: number): Task<Position | undefined> {
-    let [after, remaining] = [start, count];
+    let after = start;
+    let remaining = count;
     for (;;) {
       const { records, next } = yield* this.#read(after, { limit: remaining, withPayloads: false });
-      [after, remaining] = [next, remaining - records.length];
+      after = next;
+      remaining = remaining - records.length;
       if (after === undefined || remaining === 0) return after;
       yield;
     }

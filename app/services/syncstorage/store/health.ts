@@ -62,7 +62,8 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
         hasFailed = true;
         throw unhealthy('the records cannot be written', `${file}: a test write failed`, cause);
       }
-      [hasFailed, probedAt] = [false, now()];
+      hasFailed = false;
+      probedAt = now();
       return true;
     },
     noteFailure: (error) => {

@@ -28,7 +28,8 @@ const SORTS: Readonly<Record<Order, { readonly value: string; readonly index: st
   oldest: { value: 'modified', index: 'recordsByTime', isRising: true },
   index: { value: RANK, index: 'recordsByRank', isRising: false },
 };
-const [LOWEST, HIGHEST] = [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER];
+const LOWEST = Number.MIN_SAFE_INTEGER;
+const HIGHEST = Number.MAX_SAFE_INTEGER;
 
 /** @param now hundredths of a second since the epoch */
 export function preparePageReader(
@@ -86,7 +87,8 @@ export function preparePageReader(
 
   return (collection, selection, { limit, withPayloads }) => {
     const records: StoredRecord[] = [];
-    let [scanned, characters] = [0, 0];
+    let scanned = 0;
+    let characters = 0;
     for (const entry of scanIndex(collection, selection)) {
       if (isPastEnd(entry, selection)) break;
       if (entry.matches === 1) {

@@ -39,7 +39,8 @@ export function replicaSettings<Role extends string>(role: Role) {
 }
 
 export function checkReplication(role: string, settings: Readonly<Record<string, unknown>>, report: ReportIssue): void {
-  const [replicated, remoteUrl] = [`${role}_MYSQL_REPLICATED`, `${role}_REMOTE_DBWRITER_URL`];
+  const replicated = `${role}_MYSQL_REPLICATED`;
+  const remoteUrl = `${role}_REMOTE_DBWRITER_URL`;
   if (settings[replicated] && settings[`${role}_STORE`] !== 'mysql')
     report(replicated, 'false unless the store is mysql');
   for (const name of [remoteUrl, `${role}_MYSQL_REPLICA_URLS`])

@@ -51,7 +51,8 @@ export async function summarizeJournal(
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
   const since = from - STALE_AFTER_MS;
   // Count with sets, because the journal can contain an entry twice.
-  const [deletedUids, passwordChangedUids] = [new Set<string>(), new Set<string>()];
+  const deletedUids = new Set<string>();
+  const passwordChangedUids = new Set<string>();
   let until = 0;
   const heartbeatTimes: number[] = [];
   for await (const entry of readAll([locations].flat(), since)) {

@@ -25,7 +25,8 @@ export async function runAsService(
   { wrapper = [], env = {} }: ServiceOptions = {},
 ): Promise<ServiceRun> {
   const start = [process.execPath, '--disable-warning=ExperimentalWarning', 'cli/start.ts'];
-  const [command = '', ...rest] = [...wrapper, ...start, ...parameters];
+  const commandLine = [...wrapper, ...start, ...parameters];
+  const [command = '', ...rest] = commandLine;
   const child = spawn(command, rest, { env: { PATH: process.env['PATH'], ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   let isClosed = false;

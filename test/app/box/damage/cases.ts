@@ -15,7 +15,8 @@ import { downloadTab, keyIdAt, requestStorageToken, uploadTab } from '../../../s
 import { eventually, until } from '../../../support/until.ts';
 import { prepareServer, type Run, type Server } from './server.ts';
 
-const [ANA, STRANGER] = ['a0'.repeat(16), 'b0'.repeat(16)] as const;
+const ANA = 'a0'.repeat(16);
+const STRANGER = 'b0'.repeat(16);
 const PAGE_BYTES = 4096;
 const FIX =
   /copy\b.* back|picl-idp restore|chmod|delete it|restart the server|free some space|not full|correct the clock/i;

@@ -34,7 +34,8 @@ const REPLACED = ['old a', 'old records', 'old records index', 'old records jour
 let folder: Awaited<ReturnType<typeof testFolder>>;
 let volume: typeof folder;
 beforeEach(async () => {
-  [folder, volume] = [await testFolder(), await otherFileSystemFolder()];
+  folder = await testFolder();
+  volume = await otherFileSystemFolder();
   // A stopped process loses nothing that it has not flushed.
   jest.spyOn(fs, 'fsyncSync').mockImplementation(() => undefined);
 });
@@ -100,7 +101,8 @@ test.each<[string, readonly string[]]>([
 ])('with %s, a stop at each step leaves all old or all new files, and loses none', async (_layout, links) => {
   const outcomes = new Set<string>();
   for (let step = 1, isStopped = true; isStopped; step += 1) {
-    const [data, remote] = [join(folder.path, String(step)), join(volume.path, String(step))];
+    const data = join(folder.path, String(step));
+    const remote = join(volume.path, String(step));
     fs.mkdirSync(join(remote, 'secrets'), { recursive: true });
     for (const name of links) {
       fs.mkdirSync(dirname(join(data, name)), { recursive: true });
@@ -137,7 +139,8 @@ test('the empty write-ahead log that release 3c2abfa staged does not replace tha
 });
 
 test('an interrupted restore waits for the volume of a linked database', async () => {
-  const [mounted, unmounted] = [join(volume.path, 'mounted'), join(volume.path, 'unmounted')];
+  const mounted = join(volume.path, 'mounted');
+  const unmounted = join(volume.path, 'unmounted');
   fs.symlinkSync(join(mounted, 'records.sqlite'), join(folder.path, 'records.sqlite'));
   write(folder.path, OLD);
   const staging = startStaging(folder.path);

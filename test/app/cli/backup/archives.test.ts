@@ -69,7 +69,8 @@ test.each<[string, readonly Buffer[], RegExp]>([
 });
 
 test('a rejected archive leaves only lock files in a new folder', async () => {
-  const [file, data] = [join(folder.path, 'other.tar.gz'), join(folder.path, 'data')];
+  const file = join(folder.path, 'other.tar.gz');
+  const data = join(folder.path, 'data');
   await writeFile(file, gzipSync(Buffer.concat([entry('secrets/a', 'x'), header('b', 0, '2'), TAR_END])));
   await expect(command('restore', file, '--data', data)).rejects.toThrow(/cannot be restored: "b" in it is a symbolic/);
   expect((await readdir(data)).sort()).toEqual(['accounts.sqlite.writer', 'box.writer']);
@@ -84,7 +85,8 @@ test.each(['ustar', 'pax'])(
   'a backup that tar repacked as %s passes verification, unless its end is cut off',
   async (format) => {
     const box = await makeStoppedBox(join(folder.path, 'data'));
-    const [file, unpacked] = [join(folder.path, 'box.tar.gz'), join(folder.path, 'unpacked')];
+    const file = join(folder.path, 'box.tar.gz');
+    const unpacked = join(folder.path, 'unpacked');
     await command('backup', file, '--data', box.folder);
     await mkdir(unpacked);
     execFileSync('tar', ['-xzf', file, '-C', unpacked]);

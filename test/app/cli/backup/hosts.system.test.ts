@@ -40,7 +40,8 @@ const bookmarkIn = (name: string) =>
   stoppedBoxAt(at(name)).withRecords((records) => records.record(ANAS, 'a')?.payload);
 
 function shell(script: string, before: readonly string[] = []) {
-  const [program = '', ...parameters] = [...before, 'bash', '--norc', '-euo', 'pipefail', '-c', script];
+  const commandLine = [...before, 'bash', '--norc', '-euo', 'pipefail', '-c', script];
+  const [program = '', ...parameters] = commandLine;
   const env = { ...process.env, TMPDIR: at('tmp'), NODE_COMPILE_CACHE: join(process.cwd(), '.cache/node') };
   const { status, stdout, stderr } = spawnSync(program, parameters, { cwd: folder.path, env, encoding: 'utf8' });
   return { status, stdout, stderr };

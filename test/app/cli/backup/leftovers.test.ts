@@ -36,7 +36,9 @@ test('a backup removes the work folder of a killed backup', async () => {
 });
 
 test('a backup keeps unrelated folders and those of running backups', async () => {
-  const [stale, running, unrelated] = ['.monday.tar.gz.0123abcd', '.tuesday.tar.gz.0123abcd', '.others.0123abcd'];
+  const stale = '.monday.tar.gz.0123abcd';
+  const running = '.tuesday.tar.gz.0123abcd';
+  const unrelated = '.others.0123abcd';
   for (const name of [stale, running, unrelated]) await mkdir(join(folder.path, name));
   lockWorkFolder(join(folder.path, stale))();
   const unlock = lockWorkFolder(join(folder.path, running));

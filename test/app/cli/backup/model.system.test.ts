@@ -60,7 +60,8 @@ let model: Model;
 let backups: { readonly file: string; readonly model: Model }[];
 let counter: number;
 beforeEach(async () => {
-  [folder, volume] = [await testFolder(), await otherFileSystemFolder()];
+  folder = await testFolder();
+  volume = await otherFileSystemFolder();
   data = join(folder.path, 'data');
   model = { accounts: {}, sessions: [], records: {}, known: [] };
   backups = [];
@@ -87,7 +88,8 @@ function planWrite({ kind, pick }: Round['before'][number]): Write {
     return { kind: 'sign-up', user: counter };
   }
   if (kind === 'record') {
-    const [id, payload] = [`id${pick % 3}`, `payload ${counter}`];
+    const id = `id${pick % 3}`;
+    const payload = `payload ${counter}`;
     model.records[user] = { ...model.records[user], [id]: payload };
     return { kind, user, id, payload };
   }

@@ -69,7 +69,8 @@ describe("a restore that keeps the folder's accounts", () => {
 
   test('restores lost, corrupt or regenerated secrets, and keeps the others', async () => {
     await writeFile(join(box.folder, 'secrets/smtp-login.json'), '{"username":"old"}');
-    const [signing, operator] = [await secret(SIGNING), await secret('secrets/operator-dbwriter.json')];
+    const signing = await secret(SIGNING);
+    const operator = await secret('secrets/operator-dbwriter.json');
     await backUp();
     await writeFile(join(box.folder, 'secrets/smtp-login.json'), '{"username":"new"}');
     await writeFile(join(box.folder, 'secrets/added since.txt'), 'by the operator');

@@ -82,7 +82,8 @@ test('the normalized domain matches the delivery domain for every capital letter
 });
 
 describe('a domain with a final capital sigma', () => {
-  const [typed, other] = ['ana@ΟΔΟΣ-1.example', 'ana@οδος-1.example'];
+  const typed = 'ana@ΟΔΟΣ-1.example';
+  const other = 'ana@οδος-1.example';
   const otherKey = `ana@${domainToASCII('οδος-1.example')}`;
   const find = (email: string, account: AccountRecord) =>
     findAccountByAddress(

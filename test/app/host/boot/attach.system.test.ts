@@ -78,7 +78,8 @@ function detachDisk(loop: LoopDevice): void {
     async () => {
       const disk = blankDisk(join(folder, 'disk'));
       const mountPoint = join(folder, 'mounted');
-      const [first, second] = [await runInstance(ec2), await runInstance(ec2)];
+      const first = await runInstance(ec2);
+      const second = await runInstance(ec2);
       const volumeId = await createVolume(ec2, VOLUME_TAG);
       const { allocationId, address } = await allocateAddress(ec2, ADDRESS_TAG);
       const steps = (device: string, { asked, made, mounted }: { asked: boolean; made: boolean; mounted: boolean }) => [
@@ -142,7 +143,8 @@ describe('machine.js', () => {
     const endpoints = { ...moto.environment, AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url };
     const env = { PATH: process.env['PATH'], ...endpoints, ...settings };
     const child = spawn(process.execPath, ['app/host/boot/main.ts', ...parameters], { env });
-    let [stdout, stderr] = ['', ''];
+    let stdout = '';
+    let stderr = '';
     child.stdout.on('data', (chunk) => {
       stdout += chunk;
     });

@@ -10,7 +10,8 @@ import { clientOf, errnoOf, plainUser } from '../../../support/secured-user.ts';
 import { until } from '../../../support/until.ts';
 import { backingOver } from '../../storage/cassandra/test-store.ts';
 
-export const [EAST, WEST] = ['us-east-1', 'us-west-2'];
+export const EAST = 'us-east-1';
+export const WEST = 'us-west-2';
 
 interface TwoRegions {
   clientIn(region: string): CassandraClient;
@@ -30,7 +31,8 @@ export function allRegionsCases(regions: TwoRegions): void {
   beforeAll(async () => {
     const client = regions.clientIn(EAST);
     const executeSerial: CassandraClient['executeSerial'] = (cql, ...rest) => {
-      const [around, write] = [aroundWrite, () => client.executeSerial(cql, ...rest)];
+      const around = aroundWrite;
+      const write = () => client.executeSerial(cql, ...rest);
       if (around === undefined || cql !== STATEMENTS.setAccountSecurity) return write();
       aroundWrite = undefined;
       return around(write);
@@ -81,7 +83,10 @@ export function allRegionsCases(regions: TwoRegions): void {
   });
 
   test('over a cut link, no setup, lock or sign-out reports success until it is repeated after the repair', async () => {
-    const [midway, refused, locked, signedOut] = [await newUser(), await newUser(), await newUser(), await newUser()];
+    const midway = await newUser();
+    const refused = await newUser();
+    const locked = await newUser();
+    const signedOut = await newUser();
     const { sessionToken } = await signedOut.westLogin();
     aroundWrite = (write) => regions.cut().then(write);
     expect([await errnoOf(midway.sendCode()), await errnoOf(midway.sendCode())]).toEqual([201, 201]);
@@ -109,7 +114,8 @@ export function allRegionsCases(regions: TwoRegions): void {
   });
 
   test('a fenced region delays nothing, and enforces what it missed when it returns', async () => {
-    const [enrolled, locked] = [await newUser(), await newUser()];
+    const enrolled = await newUser();
+    const locked = await newUser();
     await regions.cut();
     await regions.run('fence');
     expect(await enrolled.sendCode()).toBe(true);

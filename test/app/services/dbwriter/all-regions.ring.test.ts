@@ -29,7 +29,8 @@ describeRing('two regions and a witness', () => {
     environment = await openEnvironment({ cluster, killsMax: 0 });
     await environment.witness.join();
     await Promise.all(cluster.nodes.map(disableHints));
-    [east, west] = [await connect(EAST), await connect(WEST)];
+    east = await connect(EAST);
+    west = await connect(WEST);
   }, CLUSTER_WAIT_TIMEOUT_MS);
 
   allRegionsCases({

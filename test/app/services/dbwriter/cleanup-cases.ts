@@ -113,7 +113,8 @@ export function cleanupCases(open: () => Promise<OpenedStore>): void {
   });
 
   test('purged data that a restore brings back is deleted again, and external data stays queued', async () => {
-    const [external, uid] = [await newUid(EXTERNAL), await newUid()];
+    const external = await newUid(EXTERNAL);
+    const uid = await newUid();
     await deleteAna();
     await runAfter(43 * DAY_MS);
     storage.database.exec('DELETE FROM revokedUsers');

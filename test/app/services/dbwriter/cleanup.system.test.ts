@@ -28,7 +28,8 @@ test('listing the queue reads neither purged nor current users', async () => {
   const run = async (text: string) => (await sql.raw<{ Value: string }>(text).execute(server().operator.database)).rows;
   const rowsRead = async () => Number((await run("show global status like 'Innodb_rows_read'"))[0]?.Value);
   const assign = () => assignUser(store, 'ana@accounts.example', { node: 'https://external.example' });
-  const [uid] = [await assign(), await assign()];
+  const uid = await assign();
+  await assign();
   await run(`insert into users (uid, service, email, generation, client_state, created_at, replaced_at, nodeid)
     with recursive n (i) as (select 0 union all select i + 1 from n where i < 99)
     select uid + 10 + a.i * 100 + b.i, service, concat(a.i, '@', b.i), 1, '', 1, if(a.i < 50, 1, null), if(a.i < 50, 0, nodeid)

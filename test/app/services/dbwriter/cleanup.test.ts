@@ -13,7 +13,8 @@ import { cleanupCases } from './cleanup-cases.ts';
 describe.each(EMPTY_STORES)('%s', (_name, open) => cleanupCases(open));
 
 test("Cassandra's queue ends up empty after more than a page of a removed node's entries", async () => {
-  const [service, node] = ['sync-1.5', 'https://lost.example'];
+  const service = 'sync-1.5';
+  const node = 'https://lost.example';
   const cluster = memoryCluster();
   let aheadMs = 0;
   const now = () => Date.now() + aheadMs;

@@ -12,7 +12,8 @@ import { CONTEXT, proofOf } from '../../../support/store-fixture.ts';
 test('the log tells clients apart without revealing their addresses', async () => {
   const lines: Record<string, string>[] = [];
   const service = await startLimitedService({ log: pino({}, { write: (line) => void lines.push(JSON.parse(line)) }) });
-  const [owner, stranger] = [service.from('192.0.2.1'), service.from('192.0.2.2')];
+  const owner = service.from('192.0.2.1');
+  const stranger = service.from('192.0.2.2');
   const credentials = { email: 'ana@example.org', authPW: 'ab'.repeat(32) };
   const { uid } = await owner('/account/create', { ...credentials, preVerified: true });
   await stranger('/account/login', { ...credentials, authPW: '00'.repeat(32) });

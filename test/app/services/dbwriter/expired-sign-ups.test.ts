@@ -16,7 +16,9 @@ describe.each(STORES)('on $name', ({ open }) => {
     const client = service.from('192.0.2.1');
     const signUp = (name: string, preVerified = false) =>
       client('/account/create', { email: `${name}@example.org`, authPW: 'ab'.repeat(32), preVerified });
-    const [unverified, verified, { uid }] = [await signUp('new'), await signUp('verified', true), await signUp('old')];
+    const unverified = await signUp('new');
+    const verified = await signUp('verified', true);
+    const { uid } = await signUp('old');
 
     // Store the third account again as older releases do: without a mark after the code.
     const marked = await store.sealedAccountByUid(uid, CONTEXT);

@@ -27,7 +27,8 @@ describe.each(STORES)('$name: after a password change', ({ open }) => {
   };
 
   test('the phone that made it keeps its id, name and commands, and all old credentials are revoked', async () => {
-    const [phone, other] = [await user.signInPhone('Pixel'), await user.signInPhone('Other')];
+    const phone = await user.signInPhone('Pixel');
+    const other = await user.signInPhone('Other');
     const session = await changePassword(await changePassword(phone.session));
     expect(await user.list(session)).toMatchObject([{ deviceId: phone.id, name: 'Pixel', isCurrentSession: true }]);
     const byRefresh = `Bearer ${await user.refreshTokenFor(session)}`;

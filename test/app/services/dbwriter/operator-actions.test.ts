@@ -72,7 +72,8 @@ describe.each(STORES)('on $name', ({ open }) => {
 
   test.each(['bounce', 'expiry'])('a locked, unverified account survives its %s', async (cause) => {
     const { context, clock } = service.fixture;
-    const [locked, other] = [`locked-${cause}@example.org`, `other-${cause}@example.org`];
+    const locked = `locked-${cause}@example.org`;
+    const other = `other-${cause}@example.org`;
     const { uid } = await clientOf(service).createAccount({ email: locked, password: 'first' });
     await clientOf(service).createAccount({ email: other, password: 'first' });
     await suspendAccount(context, { uid, normalizedEmail: locked });

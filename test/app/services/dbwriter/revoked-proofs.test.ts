@@ -64,7 +64,8 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     ['', ':thunderbird'],
     [':thunderbird', ''],
   ])('an account that was retired as user "%s" does not return as user "%s"', async (first, second) => {
-    const [retired, returning] = [`${ana.uid}${first}@${HOST}`, `${ana.uid}${second}@${HOST}`];
+    const retired = `${ana.uid}${first}@${HOST}`;
+    const returning = `${ana.uid}${second}@${HOST}`;
     await settle(retired);
     expect(await forWholeAccount(store).retireUser(returning)).toBe('retired');
     expect(await settle(returning)).toEqual(REFUSED);

@@ -11,7 +11,8 @@ import { addAccount, assignUser, deleteAccount, EMPTY_STORES, type OpenedStore }
 import { until } from '../../../support/until.ts';
 
 const service = 'sync-1.5';
-const [OWN, OTHER] = ['https://own.example', 'https://other.example'];
+const OWN = 'https://own.example';
+const OTHER = 'https://other.example';
 
 describe.each(EMPTY_STORES)('%s', (_name, open) => {
   let opened: OpenedStore;
@@ -68,7 +69,9 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   };
 
   test('after the clock was set back, uids are still revoked, and the last one is still kept', async () => {
-    const [first, second, third] = [await newUid(), await newUid(), await newUid()];
+    const first = await newUid();
+    const second = await newUid();
+    const third = await newUid();
     aheadMs = 3_600_000;
     await expectSwept({ revoked: [first, second], deleted: [first] });
     aheadMs = -3_600_000;
@@ -78,7 +81,8 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   });
 
   test('all left uids are revoked, and all but the last one deleted, however long ago they were left', async () => {
-    const [first, second] = [await newUid(), await newUid()];
+    const first = await newUid();
+    const second = await newUid();
     await expectSwept({ revoked: [first], deleted: [] });
     aheadMs = 3_600_000;
     await expectSwept({ revoked: [first], deleted: [] });
@@ -104,7 +108,9 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
 
   test('an outage of the storage service is logged, and made up for after a restart', async () => {
     storage.isDown = true;
-    const [first, second] = [await newUid(), await newUid(), await newUid()];
+    const first = await newUid();
+    const second = await newUid();
+    await newUid();
     aheadMs = 120_000;
     await sweeper.sweep();
     await until('the warning', async () => warnings.length > 0, { timeoutMs: 10_000, everyMs: 10 });

@@ -31,7 +31,8 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   let isDown: boolean;
 
   beforeEach(async () => {
-    [now, isDown] = [Date.now(), false];
+    now = Date.now();
+    isDown = false;
     opened = await open();
     const { store } = opened;
     storage = openStorageService({ serviceCalls: CALLS });

@@ -110,7 +110,8 @@ test('a corrupt record loses only the rest of its file', async () => {
 
 test('deletes a file once all required readers have consumed it', async () => {
   const queue = await openHere();
-  const [search, archive] = [await queue.openReader('search'), await queue.openReader('archive')];
+  const search = await queue.openReader('search');
+  const archive = await queue.openReader('archive');
   const metrics = await queue.openReader('metrics', { isWaitedFor: false });
   for (let count = 0; count < 34; count += 1) await queue.append([Buffer.alloc(MIB)]);
   expect(await filesOfFrames()).toHaveLength(2);
@@ -138,7 +139,8 @@ test('an optional reader continues if its next file is deleted concurrently', as
     onFinished: async () => {},
     log,
   });
-  const [reading, waiting] = [reader.read(MIB), reader.waiting()];
+  const reading = reader.read(MIB);
+  const waiting = reader.waiting();
   rmSync(files.shift()?.path ?? '');
   expect(await reading).toEqual([]);
   expect(await waiting).toMatchObject({ bytes: 15 });

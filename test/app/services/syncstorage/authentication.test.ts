@@ -151,7 +151,8 @@ describe("signatures are verified against the node's URL", () => {
 });
 
 describe('a node whose address has changed', () => {
-  const [earlier, later] = [`${NODE}/sync`, 'https://storage.example.org'];
+  const earlier = `${NODE}/sync`;
+  const later = 'https://storage.example.org';
   beforeEach(() => void open({ node: later, earlierNode: earlier }));
 
   test('accepts tokens for both the former and the current address', async () => {

@@ -21,7 +21,9 @@ describe('admission', () => {
   });
 
   test("a request has siblings only while the same user's other requests are in flight", () => {
-    const [first, ofAnother, second] = [admit(1), admit(2), admit(1)];
+    const first = admit(1);
+    const ofAnother = admit(2);
+    const second = admit(1);
     expect([first, ofAnother, second].map((slot) => slot.userHasOtherRequests())).toEqual([true, false, true]);
     first.release();
     expect(second.userHasOtherRequests()).toBe(false);
@@ -91,7 +93,8 @@ describe('on real connections', () => {
   let lines: string[];
   let sockets: Socket[];
   beforeEach(async () => {
-    [lines, sockets] = [[], []];
+    lines = [];
+    sockets = [];
     const secrets = { current: { id: 'dbwriter-1', key: 'ef'.repeat(32) } };
     service = openStorageService({ lines, serviceCalls: { url: 'http://127.0.0.1:8000', secrets } });
     await service.app.listen({ host: '127.0.0.1', port: 0 });

@@ -6,7 +6,8 @@ import { createNodeSecrets } from '../../../../app/services/syncstorage/node-sec
 
 const NODE = 'https://storage.example.org';
 const EARLIER = 'https://earlier.example.org';
-const [FIRST, SECOND] = ['1'.repeat(32), '2'.repeat(32)] as const;
+const FIRST = '1'.repeat(32);
+const SECOND = '2'.repeat(32);
 
 function open() {
   const clock = { ms: 0 };

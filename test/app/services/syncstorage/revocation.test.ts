@@ -20,7 +20,8 @@ const revokedUsers = () => createRevokedUsers(service.database, () => service.cl
 
 test('a header with a payload hash is valid for that body only, and one without for any', async () => {
   const { id, key } = tokenOf({ uid: 7 });
-  const [resource, signed] = ['/1.5/7/storage/forms/a', '{"payload":"sïgned"}'];
+  const resource = '/1.5/7/storage/forms/a';
+  const signed = '{"payload":"sïgned"}';
   const put = async (payload: string, hash: string | undefined) => {
     const artifacts = {
       method: 'PUT',
@@ -84,7 +85,8 @@ test('a revocation frees the open batches of its uid, and is forgotten once no t
 
 test.each([true, false])('a restore keeps later revocations if it keeps the accounts: %s', (keepsAccounts) => {
   const folder = tempDir();
-  const [file, newerFile] = [join(folder, 'backup.sqlite'), join(folder, 'newer.sqlite')];
+  const file = join(folder, 'backup.sqlite');
+  const newerFile = join(folder, 'newer.sqlite');
   revokedUsers().add([7]);
   revokedUsers().revokeTokens(8, START);
   service.database.prepare('VACUUM INTO ?').run(newerFile);

@@ -96,7 +96,8 @@ test(
   'a second device gets the same endpoint',
   async () => {
     const second = await credentialsOf(await client.signIn(EMAIL, PASSWORD, { keys: true }));
-    const [one, other] = [await requestToken(first), await requestToken(second)];
+    const one = await requestToken(first);
+    const other = await requestToken(second);
     expect(other.body['api_endpoint']).toBe(one.body['api_endpoint']);
   },
   STEP_MS,

@@ -100,10 +100,8 @@ describe('a bearer token', () => {
   });
 
   test('for Thunderbird gets separate storage', async () => {
-    const [firefox, thunderbird] = [
-      await requestToken(await sign(CLAIMS)),
-      await requestToken(await sign({ ...CLAIMS, scope: `profile ${THUNDERBIRD_SYNC_SCOPE}` })),
-    ];
+    const firefox = await requestToken(await sign(CLAIMS));
+    const thunderbird = await requestToken(await sign({ ...CLAIMS, scope: `profile ${THUNDERBIRD_SYNC_SCOPE}` }));
     expect([firefox.status, thunderbird.status]).toEqual([200, 200]);
     expect(thunderbird.body['uid']).not.toBe(firefox.body['uid']);
     await createAssignmentCommands(service.store).applyAccountEvent({ kind: 'delete', email: `${UID}@${ISSUER}` });
@@ -162,11 +160,13 @@ describe('a bearer token', () => {
   });
 
   test('verifies with cached keys while the OAuth server is down', async () => {
-    const [token, unknownKey] = [await sign(CLAIMS), await sign(CLAIMS, { kid: 'k2' })];
+    const token = await sign(CLAIMS);
+    const unknownKey = await sign(CLAIMS, { kid: 'k2' });
     expect((await requestToken(token)).status).toBe(200);
     isPublishing = false;
     const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000);
-    const [known, unknown] = [await requestToken(token), await requestToken(unknownKey)];
+    const known = await requestToken(token);
+    const unknown = await requestToken(unknownKey);
     clock.mockRestore();
     isPublishing = true;
     expect(known.status).toBe(200);

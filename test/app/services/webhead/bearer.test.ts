@@ -48,7 +48,8 @@ const makeIds = async (): Promise<Readonly<Record<TokenKind, string>>> => {
     const email = address();
     return { email, ...(await client.createAccount({ email, password: PASSWORD, preVerified: true, keys: true })) };
   };
-  const [one, other] = [await signUp(), await signUp()];
+  const one = await signUp();
+  const other = await signUp();
   const reset = await client.sendForgotCode(other.email);
   const accountResetToken = await client.verifyForgotCode(reset.passwordForgotToken, mailedCode());
   const { passwordForgotToken } = await client.sendForgotCode(one.email);

@@ -53,7 +53,8 @@ async function makeTokens(): Promise<Readonly<Record<TokenKind, string>>> {
 
 /** Gets a profile access token for the session. */
 async function grantAccess(): Promise<string> {
-  const [url, body] = ['/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: DESKTOP, scope: 'profile' }];
+  const url = '/v1/oauth/token';
+  const body = { grant_type: 'fxa-credentials', client_id: DESKTOP, scope: 'profile' };
   const authorization = sign({ kind: 'sessionToken', method: 'POST', url, body: JSON.stringify(body) });
   const response = await accounts.app.inject({ method: 'POST', url, payload: body, headers: { authorization } });
   return response.json().access_token;

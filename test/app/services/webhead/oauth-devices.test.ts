@@ -62,7 +62,8 @@ test('a supported device command is queued and can be fetched again', async () =
     const { id } = await post('/v1/account/device', { name, type: 'mobile', availableCommands }, bearer(token));
     return { token, id };
   };
-  const [sender, receiver] = [await device('Telephone', {}), await device('Tablet', { [openUri]: 'its key' })];
+  const sender = await device('Telephone', {});
+  const receiver = await device('Tablet', { [openUri]: 'its key' });
   const send = (target: unknown, command: string, payload: object) =>
     post('/v1/account/devices/invoke_command', { target, command, payload }, bearer(sender.token));
   const take = (query: string) => get(`/v1/account/device/commands${query}`, bearer(receiver.token));

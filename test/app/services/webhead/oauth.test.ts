@@ -96,7 +96,8 @@ test('a code expires after ten minutes or with its session', async () => {
   await client.destroySession(user.sessionToken);
   expect(await post('/v1/oauth/token', redemption(orphaned))).toMatchObject({ errno: 172 });
   user.sessionToken = other;
-  const [good, late] = [await codeOf(), await codeOf()];
+  const good = await codeOf();
+  const late = await codeOf();
   accounts().fixture.clock.now += 9 * 60_000;
   expect(await post('/v1/oauth/token', redemption(good))).toMatchObject({ status: 200 });
   accounts().fixture.clock.now += 2 * 60_000;
@@ -170,7 +171,8 @@ test('withdrawing a client or scope also applies to existing grants', async () =
 test('an access token is rejected once its session is revoked or the password changes', async () => {
   const tokenFor = async () =>
     String((await post('/v1/oauth/token', redemption(await codeOf({ access_type: 'online' }))))['access_token']);
-  const [first, access] = [await tokenFor(), await tokenFor()];
+  const first = await tokenFor();
+  const access = await tokenFor();
   expect(await post('/v1/verify', { token: access })).toMatchObject({ user: user.uid, scope: [SYNC, 'profile'] });
   expect(await post('/v1/introspect', new URLSearchParams({ token: access }))).toEqual({
     status: 200,

@@ -51,7 +51,8 @@ test('a deeply nested command payload is rejected, and the response names the li
 });
 
 test("an account's 101st notification in 15 minutes is rejected, and another account's is not", async () => {
-  const [busy, other] = [await signUp(), await signUp()];
+  const busy = await signUp();
+  const other = await signUp();
   const body = { to: 'all', payload: { version: 1, command: 'fxaccounts:profile_updated' } };
   const notify = async ({ post }: typeof busy) => (await post('/v1/account/devices/notify', body)).status;
   const statuses: number[] = [];

@@ -27,10 +27,8 @@ describe.each(STORES)('on $name', ({ open }) => {
     const { client, owner, email, account, kB, kBOf, startReset, mailKinds } = await plainUser(service);
     const keysChangedAt = async () => (await service.fixture.reader.accountByUid(account.uid, CONTEXT))?.keysChangedAt;
     const before = await keysChangedAt();
-    const [replaced, key] = [
-      await client.createRecoveryKey(owner, { kB }),
-      await client.createRecoveryKey(owner, { kB }),
-    ];
+    const replaced = await client.createRecoveryKey(owner, { kB });
+    const key = await client.createRecoveryKey(owner, { kB });
     const changed = await client.changePassword({
       email,
       oldPassword: 'first',
@@ -143,7 +141,8 @@ describe.each(STORES)('on $name', ({ open }) => {
     const restored = await startAccountsService({ backing: await open() });
     try {
       const target = restored.fixture.store as Store;
-      const [syncUser, node] = [`${account.uid}@host`, 'https://storage.example'];
+      const syncUser = `${account.uid}@host`;
+      const node = 'https://storage.example';
       await target.createAccount(backup, { replacesUid: undefined, events: [] });
       await target.addNode(SYNC_SERVICE, { node, capacity: 10 });
       await assignUser(target, syncUser, { node, keysAt: backup.generation });

@@ -46,7 +46,8 @@ test('a sign-in without a code ends with the lag, and so do the credentials that
     const granted = await redeem(await authorize(session, { scope: `profile ${SESSION_SCOPE}` }));
     return [session, granted.session_token, granted.refresh_token, await refreshTokenFor(granted.session_token)];
   };
-  const [kept, ended] = [await withDescendants(earlier), await withDescendants(skipped)];
+  const kept = await withDescendants(earlier);
+  const ended = await withDescendants(skipped);
   staleRows = undefined;
   expect(await valid(...kept)).toEqual([true, true, true, true]);
   expect(await valid(...ended)).toEqual([false, false, false, false]);

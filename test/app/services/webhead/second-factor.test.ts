@@ -64,7 +64,8 @@ describe.each(STORES)('on $name', ({ open }) => {
 
   test('a pending session can be cancelled, and expires after 15 minutes', async () => {
     const { client, login, nextCode, clock } = await securedUser();
-    const [cancelled, expired] = [await login(), await login()];
+    const cancelled = await login();
+    const expired = await login();
     await client.destroySession(cancelled);
     expect(await errnoOf(client.verifySessionCode(cancelled, nextCode()))).toBe(110);
     clock.now += 15 * 60_000;
@@ -248,7 +249,8 @@ test('a lagging region whose writes time out completes a sign-in, and uses up it
   const west = await startAccountsService({ backing: backingOver(cluster, { client }) });
   try {
     const user = await secure(await plainUser(east));
-    const [session, code] = [await user.login(), user.nextCode()];
+    const session = await user.login();
+    const code = user.nextCode();
     expect(await clientOf(west).verifySessionCode(session, code)).toBe(true);
     expect((await user.client.sessionStatus(session)).state).toBe('verified');
     expect(await user.client.verifySessionCode(await user.login(), code)).toBe(false);

@@ -25,7 +25,8 @@ async function begin(): Promise<void> {
   ({ store } = storeOver({ client }));
   account = accountOf(1);
   await store.createAccount(account, { replacesUid: undefined, events: [] });
-  const [first, second] = [sessionOf(1, account), sessionOf(2, account)];
+  const first = sessionOf(1, account);
+  const second = sessionOf(2, account);
   sessions = [first, second];
   for (const session of sessions)
     await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });

@@ -27,7 +27,8 @@ const signIn = async (number: number): Promise<SessionRecord> => {
 };
 
 test("removes a destroyed device's session from the list", async () => {
-  const [living, dying] = [await signIn(1), await signIn(2)];
+  const living = await signIn(1);
+  const dying = await signIn(2);
   const device = deviceOf(1, dying);
   await store.registerDevice(device);
   expect(await store.killDevice(device, revocation)).toBe('destroyed');

@@ -30,7 +30,8 @@ describeAssignments('simulated Cassandra', async () => ({
 }));
 
 test('a token server stops using a revoked node within five seconds', async () => {
-  const [store, reader] = [openStore(client), createCassandraAssignmentReader({ client, now: Date.now })];
+  const store = openStore(client);
+  const reader = createCassandraAssignmentReader({ client, now: Date.now });
   const user = { service: 'sync-1.5', email: 'revoked@accounts.example' };
   const node = 'https://revoked.example.org';
   await store.addNode(user.service, { node, capacity: 10 });
@@ -50,7 +51,8 @@ test('a token server stops using a revoked node within five seconds', async () =
 });
 
 test('a stale node list does not unassign the users of a new node', async () => {
-  const [store, elsewhere] = [openStore(client), openStore(client)];
+  const store = openStore(client);
+  const elsewhere = openStore(client);
   const user = { service: 'sync-1.5', email: 'early@accounts.example' };
   const node = 'https://new.example.org';
   const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now());
@@ -92,8 +94,10 @@ test('a burst of first sign-ins reserves slots and uids in a few LWTs', async ()
 
 test("a recount never understates a node's load while slots are reserved", async () => {
   const cluster = simulatedCassandra();
-  const [first, second] = [openStore(cluster), openStore(cluster)];
-  const [service, node] = ['sync-1.5', 'https://node.example.org'];
+  const first = openStore(cluster);
+  const second = openStore(cluster);
+  const service = 'sync-1.5';
+  const node = 'https://node.example.org';
   await first.addNode(service, { node, capacity: 1000 });
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
   const signIn = (email: string) => first.assignUser({ service, email }, { seen: undefined, claims });
@@ -117,7 +121,8 @@ test("a recount never understates a node's load while slots are reserved", async
 });
 
 describe('an assignment whose response was lost', () => {
-  const [service, node] = ['sync-1.5', 'https://node.example.org'];
+  const service = 'sync-1.5';
+  const node = 'https://node.example.org';
   const user = { service, email: 'somebody@accounts.example' };
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
   interface FaultControls {
@@ -193,7 +198,8 @@ describe('an assignment whose response was lost', () => {
 test('does not reuse uids after the cluster has lost its data', async () => {
   const uidAt = async (at: number) => {
     const store = openStore(simulatedCassandra(), () => at);
-    const [service, node] = ['sync-1.5', 'https://node.example.org'];
+    const service = 'sync-1.5';
+    const node = 'https://node.example.org';
     await store.addNode(service, { node, capacity: 10 });
     const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
     const user = { service, email: 'somebody@accounts.example' };
@@ -208,7 +214,8 @@ test('does not reuse uids after the cluster has lost its data', async () => {
 test("a node's revocation discards the reserved uids", async () => {
   const at = Date.now();
   const store = openStore(simulatedCassandra(), () => at);
-  const [service, node] = ['sync-1.5', 'https://node.example.org'];
+  const service = 'sync-1.5';
+  const node = 'https://node.example.org';
   await store.addNode(service, { node, capacity: 10 });
   const first = await assignUser(store, 'first', { node });
   expect(await assignUser(store, 'second', { node })).toBe(first + 1);

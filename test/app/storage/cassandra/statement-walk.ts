@@ -79,7 +79,8 @@ export async function walkStatements(
     const seconds = random.below(2) * (SECONDS_MIN + SECONDS_APART * step);
     const parameters = await parametersOf(statement, { salt, random, timestamp, seconds, ring: second });
     taken.push({ name, parameters });
-    const [answer, other] = [await execute(first, cql, parameters), await execute(second, cql, parameters)];
+    const answer = await execute(first, cql, parameters);
+    const other = await execute(second, cql, parameters);
     expectSame(cql, answer, { answer: other, taken });
     took?.(name, 'applied' in answer ? answer.applied : undefined);
   }

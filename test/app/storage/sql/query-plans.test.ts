@@ -75,7 +75,8 @@ async function runAccountOperations(store: AccountStore): Promise<void> {
 }
 
 async function runAssignmentOperations(store: AssignmentStore): Promise<void> {
-  const [service, node] = ['sync-1.5', 'https://node.example.org'];
+  const service = 'sync-1.5';
+  const node = 'https://node.example.org';
   const user = { service, email: 'a@b' };
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
   await store.addNode(service, { node, capacity: 1 });

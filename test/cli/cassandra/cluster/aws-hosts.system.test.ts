@@ -269,7 +269,8 @@ describe('a node', () => {
     'keeps running on its volume when CreateVolume succeeds and then fails on the KMS key',
     async () => {
       const hosts = openAwsHosts(TEST, fastClock());
-      const [volumes, instance] = [await ownVolumes(), await hosts.describeInstance(nodeOf('ring-1'))];
+      const volumes = await ownVolumes();
+      const instance = await hosts.describeInstance(nodeOf('ring-1'));
       const SnapshotId = await takeSnapshot();
       await kms.send(new DisableKeyCommand({ KeyId }));
       const error = await hosts.newVolume(nodeOf('ring-1'), SnapshotId).catch(explain);
@@ -288,7 +289,8 @@ describe('a node', () => {
     'keeps running while its next volume is prepared, and then gets that volume',
     async () => {
       const hosts = openAwsHosts(TEST, fastClock());
-      const [volumes, instance] = [await ownVolumes(), await hosts.describeInstance(nodeOf('ring-1'))];
+      const volumes = await ownVolumes();
+      const instance = await hosts.describeInstance(nodeOf('ring-1'));
       const SnapshotId = await takeSnapshot();
       await hosts.prepareVolume?.(nodeOf('ring-1'), SnapshotId);
       await hosts.prepareVolume?.(nodeOf('ring-1'), SnapshotId);

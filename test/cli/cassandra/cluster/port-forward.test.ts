@@ -20,7 +20,9 @@ const close = () => new Promise((resolve) => server.close(resolve));
 beforeEach(async () => {
   ended = new AbortController();
   server = createServer((socket) => socket.destroy());
-  [port, now, warnings] = [0, 0, []];
+  port = 0;
+  now = 0;
+  warnings = [];
   await open();
   ({ port } = server.address() as AddressInfo);
 });

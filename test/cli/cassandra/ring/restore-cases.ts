@@ -29,7 +29,9 @@ export function restoreCases(theRing: () => TestCluster): void {
   test(
     'a restore recovers lost data, but not sessions or an account deleted just before it',
     async () => {
-      const [lost, deleted, secured] = [accountOf(1), accountOf(2), accountOf(3)];
+      const lost = accountOf(1);
+      const deleted = accountOf(2);
+      const secured = accountOf(3);
       const session = sessionOf(1, lost);
       await inStore(async (store) => {
         for (const account of [lost, deleted, secured])

@@ -55,7 +55,8 @@ function launch(rehearsal: TestRehearsal, { accountsUrl, region }: DeviceOptions
     resolve('test/e2e/rehearsals/mysql/firefox.ts'),
     accountsUrl,
   );
-  const [stderr, closed] = [text(child.stderr), once(child, 'close')];
+  const stderr = text(child.stderr);
+  const closed = once(child, 'close');
   const responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   // If the process has exited, `call` reports why.
   child.stdin.on('error', () => undefined);

@@ -7,7 +7,8 @@ import type { TestRehearsal } from './rehearsal.ts';
 
 export const ACCOUNTS_URL = 'https://accounts.loadtest.idp.example.org';
 export const TOKENS_URL = 'https://tokens.loadtest.idp.example.org';
-export const [FIRST_REGION, SECOND_REGION] = ['us-east-1', 'us-west-2'];
+export const FIRST_REGION = 'us-east-1';
+export const SECOND_REGION = 'us-west-2';
 /** Long enough for Cassandra nodes to recover. */
 export const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 1000 };
 const INSTANCE_COUNT = 27;

@@ -106,7 +106,8 @@ export function badReleaseCases(rehearsal: () => TestRehearsal): void {
         operate(
           `aws cloudformation describe-stacks --region ${SECOND_REGION} --stack-name $E-${SECOND_REGION}-services`,
         );
-      const [before, secondRegionBefore] = [await releasesIn(rehearsal(), FIRST_REGION), await readSecondRegion()];
+      const before = await releasesIn(rehearsal(), FIRST_REGION);
+      const secondRegionBefore = await readSecondRegion();
       const bad = await buildRelease('mysqltest', place, statement);
       const outcomes = await withUserTraffic(rehearsal(), await signUp(), async () => {
         const stderr = expect.stringMatching(`was rolled back to the previous release: ${cause}`);

@@ -41,7 +41,8 @@ export async function withUserTraffic(
   ];
   const urls = [`https://accounts.${zone}`, `https://tokens.${zone}/1.0/sync/1.5`];
   const generator = rehearsal.begin('client', ...program, ...urls, email, password);
-  const [stderr, closed] = [text(generator.stderr), once(generator, 'close')];
+  const stderr = text(generator.stderr);
+  const closed = once(generator, 'close');
   const hasBegun = await Promise.race([once(generator.stdout, 'data').then(() => true), closed.then(() => false)]);
   if (!hasBegun) throw new Error(`sign-in failed: ${await stderr}`);
   const output = text(generator.stdout);

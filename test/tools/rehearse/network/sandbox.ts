@@ -166,14 +166,8 @@ async function seenAs({ name: from }: { readonly name: string }, address: string
 
 async function call(from: string, address: string, port: number, source = '') {
   const enter = from === SANDBOX_NAMESPACE ? [] : ['nsenter', `--net=/run/netns/${from}`];
-  const [command = '', ...parameters] = [
-    ...enter,
-    'python3',
-    'test/tools/rehearse/network/talk.py',
-    source,
-    address,
-    `${port}`,
-  ];
+  const commandLine = [...enter, 'python3', 'test/tools/rehearse/network/talk.py', source, address, `${port}`];
+  const [command = '', ...parameters] = commandLine;
   const child = spawn(command, parameters, { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const { value: first } = await lines.next();

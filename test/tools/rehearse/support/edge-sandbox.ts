@@ -28,7 +28,8 @@ import { sharedStacks } from '../../../support/topology/assembly.ts';
 import { until } from '../../../support/until.ts';
 import { runInNamespace } from './run-in-namespace.ts';
 
-const [EAST, WEST] = ['us-east-1', 'us-west-2'];
+const EAST = 'us-east-1';
+const WEST = 'us-west-2';
 const LOADTEST = fixtureEnvironment('loadtest');
 const ACCOUNTS = 'accounts.loadtest.idp.example.org';
 const PEM = '/run/web-server.pem';

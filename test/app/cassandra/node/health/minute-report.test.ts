@@ -34,7 +34,8 @@ afterEach(() => end?.());
 function telling(healths: readonly Health[]) {
   const messages: unknown[] = [];
   const say = (fields: unknown, message?: string) => messages.push(message ?? fields);
-  let [looked, seen] = [0, 0];
+  let looked = 0;
+  let seen = 0;
   end = logEachMinute({
     observer: {
       health: async () => {

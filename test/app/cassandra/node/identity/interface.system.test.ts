@@ -84,7 +84,8 @@ async function letGo(id: string): Promise<void> {
 
 test('attaches the tagged interface as the second device, idempotently', async () => {
   const tag = newTag();
-  const [instanceId, { id, address, macAddress }] = [await runInstance(ec2), await createInterface(tag)];
+  const instanceId = await runInstance(ec2);
+  const { id, address, macAddress } = await createInterface(tag);
   expect(await takeBy(instanceId, { tag, address }).taken).toMatchObject({ id, address, macAddress });
   expect(await attachmentOf(id)).toMatchObject({ InstanceId: instanceId, DeviceIndex: 1, DeleteOnTermination: false });
   const again = takeBy(instanceId, { tag, address });
@@ -114,7 +115,8 @@ test('rejects and names an interface in another zone', async () => {
 
 test('rejects a tag that matches two interfaces', async () => {
   const tag = newTag();
-  const [first, second] = [await createInterface(tag), await createInterface(tag)];
+  const first = await createInterface(tag);
+  const second = await createInterface(tag);
   await expect(takeBy(await runInstance(ec2), { tag, address: first.address }).taken).rejects.toMatchObject({
     code: 'INTERFACE_AMBIGUOUS',
     message:
@@ -136,7 +138,8 @@ test('rejects an interface with the wrong address', async () => {
 
 test('waits for the previous instance to release the interface', async () => {
   const tag = newTag();
-  const [before, after] = [await runInstance(ec2), await runInstance(ec2)];
+  const before = await runInstance(ec2);
+  const after = await runInstance(ec2);
   const { id, address } = await createInterface(tag);
   await hold(id, before);
   const { taken, said } = takeBy(after, { tag, address });
@@ -151,7 +154,8 @@ test('waits for the previous instance to release the interface', async () => {
 
 test('times out and names the instance that holds the interface', async () => {
   const tag = newTag();
-  const [holder, other] = [await runInstance(ec2), await runInstance(ec2)];
+  const holder = await runInstance(ec2);
+  const other = await runInstance(ec2);
   const { id, address } = await createInterface(tag);
   await hold(id, holder);
   await expect(takeBy(other, { tag, address }, { waitMs: 50 }).taken).rejects.toMatchObject({

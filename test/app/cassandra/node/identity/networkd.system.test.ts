@@ -51,7 +51,8 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
   const logOf = (text: string) => text.split('\n').map((line) => JSON.parse(line));
 
   function start(...program: readonly string[]) {
-    const [command = '', ...parameters] = [...network.within, ...program];
+    const commandLine = [...network.within, ...program];
+    const [command = '', ...parameters] = commandLine;
     const child = spawn(command, parameters, {
       env: { PATH: process.env['PATH'] },
       stdio: ['ignore', 'pipe', 'ignore'],

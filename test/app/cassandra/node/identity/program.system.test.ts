@@ -74,10 +74,12 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
       [`network/interfaces/macs/${made.macAddress}/subnet-ipv4-cidr-block`]: SUBNET,
     });
     cleanUps.push(() => metadata.close());
-    const [aws, told] = [await inside(moto.url), await inside(metadata.url)];
+    const aws = await inside(moto.url);
+    const told = await inside(metadata.url);
     const leads = { ...moto.environment, AWS_ENDPOINT_URL: aws, AWS_EC2_METADATA_SERVICE_ENDPOINT: told };
     const env = { PATH: process.env['PATH'], ...leads, ...SETTINGS };
-    const [command = '', ...parameters] = [...network.within, process.execPath];
+    const commandLine = [...network.within, process.execPath];
+    const [command = '', ...parameters] = commandLine;
     parameters.push('--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts', 'identity');
     return new Promise<{ code: number | string; stderr: string; log: Record<string, unknown>[] }>((resolve) => {
       execFile(command, parameters, { env }, (error, stdout, stderr) =>

@@ -99,7 +99,8 @@ export function batchesCases(open: OpenService): void {
     });
 
     test('after two hours', async () => {
-      const [used, late] = [await start([{ id: 'a' }]), await start([{ id: 'b' }])];
+      const used = await start([{ id: 'a' }]);
+      const late = await start([{ id: 'b' }]);
       service.clock.ms += TWO_HOURS - 10;
       await service.admin.clean();
       expect((await post(`batch=${used}&commit=true`)).status).toBe(200);

@@ -114,7 +114,8 @@ test('requests take few statements, and do not scan a large collection', async (
   const statementsOf = async (...request: Parameters<typeof send>) => {
     // Opens a connection if the idle ones have been closed.
     await send('GET', '/info/collections');
-    const [rows, statements] = [await scanned(), await counter('Questions')];
+    const rows = await scanned();
+    const statements = await counter('Questions');
     expect((await send(...request)).status).toBeLessThan(300);
     const count = (await counter('Questions')) - statements - 1;
     const rowsRead = (await scanned()) - rows;

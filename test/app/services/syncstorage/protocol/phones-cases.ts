@@ -78,7 +78,8 @@ export function phonesCases(open: OpenService): void {
   });
 
   test('a large collection is returned in one response, because phones do not paginate', async () => {
-    const [uploads, each] = [105, 100];
+    const uploads = 105;
+    const each = 100;
     for (let upload = 0; upload < uploads; upload += 1) {
       const body = Array.from({ length: each }, (_, index) => ({ id: `${upload}-${index}`, payload: 'x'.repeat(100) }));
       await send('POST', '/storage/history', { body });

@@ -132,7 +132,8 @@ async function installAddon(id: string): Promise<void> {
     file.append(name);
     return file;
   };
-  const [manifest, packed] = [fileOf('manifest.json'), fileOf('addon.xpi')];
+  const manifest = fileOf('manifest.json');
+  const packed = fileOf('addon.xpi');
   const described = { manifest_version: 2, name: id, version: '1', browser_specific_settings: { gecko: { id } } };
   await IOUtils.writeUTF8(manifest.path, JSON.stringify(described));
   const zip = Cc['@mozilla.org/zipwriter;1']?.createInstance(Ci['nsIZipWriter']) as {

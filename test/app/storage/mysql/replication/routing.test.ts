@@ -61,7 +61,8 @@ test('a replica that is behind serves reads only while the writer is silent', as
 });
 
 test('the higher epoch wins if both regions claim the writer', async () => {
-  const [old, current] = [dbwriters(1), dbwriters(2)];
+  const old = dbwriters(1);
+  const current = dbwriters(2);
   expect(await (await route(2, old, current)).call(LOGIN, {})).toEqual({ statusCode: 200, body: 'done' });
   expect([old.paths, current.paths]).toEqual([[], [`${LOGIN}?epoch=2`]]);
 });

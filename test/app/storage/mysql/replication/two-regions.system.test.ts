@@ -36,7 +36,8 @@ const PATIENT = Object.fromEntries([
   ]),
 ]);
 // Only replication is delayed, so that every response overtakes its write.
-const [replication, commands] = [createLink(0), createLink(0)];
+const replication = createLink(0);
+const commands = createLink(0);
 let pair: MysqlPair;
 let services: MysqlServices;
 let near: AccountsClient;
@@ -45,7 +46,8 @@ let far: AccountsClient;
 beforeAll(async () => {
   pair = await startMysqlPair(replication, { parent: memoryTmpdir() });
   services = await startMysqlServices(pair, commands, PATIENT);
-  [near, far] = [regionClient(services, NEAR), regionClient(services, FAR)];
+  near = regionClient(services, NEAR);
+  far = regionClient(services, FAR);
   for (const client of [near, far]) await signUp(client);
   replication.delayMs = 150;
 }, 900_000);
@@ -145,7 +147,8 @@ test('the standby dbwriter is healthy, and no dbwriter logs an error', async () 
 });
 
 test('a stopped replica delays no second factor, and lock and sign-out name it', async () => {
-  const [enrolled, locked] = [await signUp(), await signUp()];
+  const enrolled = await signUp();
+  const locked = await signUp();
   const options = {
     data: '',
     json: false,
@@ -175,7 +178,9 @@ test('a stopped replica delays no second factor, and lock and sign-out name it',
 });
 
 test('a stopped replica acknowledges no write and serves no stale read, and then recovers', async () => {
-  const [first, second, kept] = [await signUp(), await signUp(), await signUp()];
+  const first = await signUp();
+  const second = await signUp();
+  const kept = await signUp();
   await until('a Sync token', async () => (await services.syncUid(FAR, 'known')) !== undefined);
   await pair.query(FAR, 'stop replica sql_thread');
   await near.destroySession(second.sessionToken);
