@@ -32,8 +32,12 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'services/tokenserver': ['platform', 'domain/assignments', 'domain/browserid', 'domain/oauth/scopes.ts', 'storage'],
   // Identifies users by their token only, so it needs no access to accounts.
   'services/syncstorage': [
-    ...['platform', 'domain/assignments', 'storage/completeness.ts', 'storage/lazy-store.ts'],
-    ...['storage/sqlite-damage.ts', 'storage/sqlite-errors.ts'],
+    'platform',
+    'domain/assignments',
+    'storage/completeness.ts',
+    'storage/lazy-store.ts',
+    'storage/sqlite-damage.ts',
+    'storage/sqlite-errors.ts',
     ...[
       'connect',
       'completeness',
@@ -60,12 +64,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'services/keysigner/client.ts',
   ],
   'services/webhead/pages/browser': [
-    ...[
-      'client',
-      'domain/accounts/email-address.ts',
-      'domain/accounts/redirect-url.ts',
-      'domain/accounts/service-errors.ts',
-    ],
+    'client',
+    'domain/accounts/email-address.ts',
+    'domain/accounts/redirect-url.ts',
+    'domain/accounts/service-errors.ts',
     'domain/accounts/base32.ts',
     'domain/accounts/device-limit.ts',
     'domain/accounts/user-agent.ts',
@@ -74,16 +76,25 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   // Runs in browsers, so it may import only files that use no Node API.
   client: [
-    ...['domain/accounts/onepw-namespace.ts', 'domain/accounts/service-errors.ts', 'platform/hawk/normalized.ts'],
+    'domain/accounts/onepw-namespace.ts',
+    'domain/accounts/service-errors.ts',
+    'platform/hawk/normalized.ts',
     'domain/accounts/base32.ts',
     'domain/oauth/scopes.ts',
   ],
   // It runs beside a dbwriter, with its settings and keyring.
   'loadtest/store': [
     // It seeds a box on MySQL.
-    ...['box/data-folder.ts', 'box/mysql/open.ts'],
-    ...['platform', 'domain/accounts', 'storage', 'loadtest/seeded-accounts.ts', 'box/operators-file.ts'],
-    ...['services/dbwriter/config.ts', 'services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts'],
+    'box/data-folder.ts',
+    'box/mysql/open.ts',
+    'platform',
+    'domain/accounts',
+    'storage',
+    'loadtest/seeded-accounts.ts',
+    'box/operators-file.ts',
+    'services/dbwriter/config.ts',
+    'services/dbwriter/keyring.ts',
+    'services/dbwriter/commands/account-secrets.ts',
     // On MySQL, the lag probe runs beside a token server.
     'services/tokenserver/config.ts',
   ],
@@ -91,36 +102,42 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'services/log-router': ['platform'],
   'cli/log-search': ['platform', 'cli/options.ts'],
   box: [
-    ...[
-      'platform',
-      'services/keysigner/key-set.ts',
-      'services/dbwriter/keyring.ts',
-      'storage',
-      'domain/oauth/clients.ts',
-    ],
-    ...['domain/assignments/services.ts', 'domain/assignments/signing-secret.ts'],
+    'platform',
+    'services/keysigner/key-set.ts',
+    'services/dbwriter/keyring.ts',
+    'storage',
+    'domain/oauth/clients.ts',
+    'domain/assignments/services.ts',
+    'domain/assignments/signing-secret.ts',
     // Whether the operator has added storage nodes.
     'domain/assignments/node-secrets.ts',
     'mail/smtp-login.ts',
     'domain/accounts/sign-up-policy.ts',
     // It checks the allow list, and records the sign-up policy.
-    ...['domain/assignments/admission.ts', 'services/tokenserver/allowed-users.ts'],
+    'domain/assignments/admission.ts',
+    'services/tokenserver/allowed-users.ts',
     // It checks at start that the keyring opens the accounts.
-    ...['domain/accounts/sealing.ts', 'services/dbwriter/decryption-check.ts'],
+    'domain/accounts/sealing.ts',
+    'services/dbwriter/decryption-check.ts',
     // It configures and starts a local Cassandra cluster with the same code as on AWS.
-    ...['cassandra/node/configuration', 'cassandra/node/commands/table.ts', 'cassandra/node/management/client.ts'],
+    'cassandra/node/configuration',
+    'cassandra/node/commands/table.ts',
+    'cassandra/node/management/client.ts',
     'cassandra/admin',
     // It probes storage nodes with a token, to complete the rotation of their secrets.
-    ...['domain/assignments/service-token.ts', 'domain/assignments/token-payload.ts'],
+    'domain/assignments/service-token.ts',
+    'domain/assignments/token-payload.ts',
     // It starts the storage service at the address that clients were given.
     'services/syncstorage/store/addresses.ts',
     // It checks that the schema of the Sync records is complete.
     'services/syncstorage/store/database.ts',
     // It moves users to a new URL, in the store that the dbwriter will open.
-    ...['domain/assignments/account-users.ts', 'services/dbwriter/config.ts'],
+    'domain/assignments/account-users.ts',
+    'services/dbwriter/config.ts',
     // It runs the services in its own process.
     ...['keysigner', 'dbwriter', 'tokenserver', 'syncstorage', 'webhead'].map((name) => `services/${name}/start.ts`),
-    ...['mail/sink/start.ts', 'services/webhead/stretcher/local.ts'],
+    'mail/sink/start.ts',
+    'services/webhead/stretcher/local.ts',
     // With external accounts, it serves the connect page.
     ...['connect', 'html', 'pages', 'texts'].map((name) => `services/webhead/pages/${name}.ts`),
     // The admin page validates the address of an invitation.
@@ -136,7 +153,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/maintenance': ['platform', 'cli/backup/backing-up.ts'],
   'cassandra/node': ['platform', 'host/boot'],
   'cassandra/admin': [
-    ...['platform', 'storage'],
+    'platform',
+    'storage',
     // The commands that a Cassandra node accepts.
     'cassandra/node/commands/table.ts',
     'cassandra/node/configuration/admit.ts',
@@ -145,16 +163,23 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: [
     // The commands work on the data folder of a box.
     'box',
-    ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
+    'platform',
+    'services/keysigner/key-set.ts',
+    'storage',
+    'domain/assignments',
     'domain/accounts/email-address.ts',
     // A move skips expired records.
     'domain/accounts/lifetimes.ts',
     // It creates assertions for load test users.
-    ...['loadtest', 'domain/browserid/assertion-maker.ts'],
+    'loadtest',
+    'domain/browserid/assertion-maker.ts',
     // A restore checks that the keyring can decrypt the accounts.
-    ...['services/dbwriter/keyring.ts', 'services/dbwriter/decryption-check.ts', 'domain/accounts/sealing.ts'],
+    'services/dbwriter/keyring.ts',
+    'services/dbwriter/decryption-check.ts',
+    'domain/accounts/sealing.ts',
     // It restores the file of the storage service.
-    ...['services/syncstorage/store/database.ts', 'services/syncstorage/times.ts'],
+    'services/syncstorage/store/database.ts',
+    'services/syncstorage/times.ts',
     // It edits the token server's list of users.
     'services/tokenserver/allowed-users.ts',
     // It sets up the Sync database on MySQL.

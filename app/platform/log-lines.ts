@@ -12,8 +12,14 @@ const CASSANDRA_LINE = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (TRACE|DEBUG|I
 const LEVEL_BY_UPPERCASE_NAME = new Map(Object.entries(LEVELS).map(([name, level]) => [name.toUpperCase(), level]));
 /** Log levels indexed by syslog severity, from emergency to debug. */
 const LEVEL_BY_SEVERITY: readonly number[] = [
-  ...[LEVELS.fatal, LEVELS.fatal, LEVELS.fatal, LEVELS.error],
-  ...[LEVELS.warn, LEVELS.info, LEVELS.info, LEVELS.debug],
+  LEVELS.fatal,
+  LEVELS.fatal,
+  LEVELS.fatal,
+  LEVELS.error,
+  LEVELS.warn,
+  LEVELS.info,
+  LEVELS.info,
+  LEVELS.debug,
 ];
 /** Matches the creation time in a log file's name: `webhead/20261222T101500123Z-4711.log`. */
 const FILE_NAME_TIME = /(?:^|\/)(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z[^/]*$/;

@@ -12,29 +12,39 @@ const AWS_POLICY_PREFIX = 'arn:aws:iam::aws:policy/';
 /** The actions of AWS managed policies that a bake needs. Those for containers, patching and ISO imports are left out. */
 const MANAGED_POLICY_ACTIONS: Readonly<Record<string, readonly string[]>> = {
   AmazonSSMManagedInstanceCore: [
-    ...[
-      'ec2messages:*',
-      'ssmmessages:*Channel',
-      'ssm:UpdateInstanceInformation',
-      'ssm:GetParameter',
-      'ssm:GetParameters',
-    ],
-    ...['ssm:DescribeAssociation', 'ssm:List*Associations', 'ssm:Update*AssociationStatus'],
-    ...['ssm:DescribeDocument', 'ssm:GetDocument', 'ssm:GetManifest'],
-    ...['ssm:PutComplianceItems', 'ssm:PutConfigurePackageResult', 'ssm:PutInventory'],
+    'ec2messages:*',
+    'ssmmessages:*Channel',
+    'ssm:UpdateInstanceInformation',
+    'ssm:GetParameter',
+    'ssm:GetParameters',
+    'ssm:DescribeAssociation',
+    'ssm:List*Associations',
+    'ssm:Update*AssociationStatus',
+    'ssm:DescribeDocument',
+    'ssm:GetDocument',
+    'ssm:GetManifest',
+    'ssm:PutComplianceItems',
+    'ssm:PutConfigurePackageResult',
+    'ssm:PutInventory',
   ],
   EC2InstanceProfileForImageBuilder: [
-    ...[
-      'imagebuilder:GetComponent',
-      's3:GetObject',
-      'logs:CreateLogGroup',
-      'logs:CreateLogStream',
-      'logs:PutLogEvents',
-    ],
+    'imagebuilder:GetComponent',
+    's3:GetObject',
+    'logs:CreateLogGroup',
+    'logs:CreateLogStream',
+    'logs:PutLogEvents',
   ],
   EC2ImageBuilderLifecycleExecutionPolicy: [
-    ...['ec2:DescribeImage*', 'ec2:DeregisterImage', 'ec2:DeleteSnapshot', 'ec2:CreateTags', 'ec2:DeleteTags'],
-    ...['ec2:DisableImage', 'ec2:EnableImage', 'ec2:*ImageDeprecation', 'imagebuilder:DeleteImage', 'tag:GetResources'],
+    'ec2:DescribeImage*',
+    'ec2:DeregisterImage',
+    'ec2:DeleteSnapshot',
+    'ec2:CreateTags',
+    'ec2:DeleteTags',
+    'ec2:DisableImage',
+    'ec2:EnableImage',
+    'ec2:*ImageDeprecation',
+    'imagebuilder:DeleteImage',
+    'tag:GetResources',
   ],
 };
 
@@ -52,8 +62,13 @@ const SCOPES: readonly { readonly Sid: string; readonly service: string; readonl
 const KEY_ACTIONS = ['kms:CreateGrant', 'kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKey*', 'kms:ReEncrypt*'];
 /** A role with one of these could act as another role. The denial holds even if a template's role asks for them. */
 const ESCALATING_ACTIONS = [
-  ...['iam:*', 'organizations:*', 'sts:AssumeRole*', 'cloudformation:Create*', 'cloudformation:Update*'],
-  ...['ssm:SendCommand', 'ssm:StartSession'],
+  'iam:*',
+  'organizations:*',
+  'sts:AssumeRole*',
+  'cloudformation:Create*',
+  'cloudformation:Update*',
+  'ssm:SendCommand',
+  'ssm:StartSession',
 ];
 
 /** The roles that have our boundary, and the others. */

@@ -52,9 +52,15 @@ async function copyDependencies(
   { what: productName, pom, properties, environment }: JarsOptions,
 ): Promise<void> {
   const mavenArgs = [
-    ...['--quiet', '--batch-mode', '--strict-checksums', '--file', pom],
+    '--quiet',
+    '--batch-mode',
+    '--strict-checksums',
+    '--file',
+    pom,
     ...Object.entries(properties).map(([name, value]) => `-D${name}=${value}`),
-    ...[COPY_DEPENDENCIES, `-DoutputDirectory=${folder}`, '-DincludeScope=runtime'],
+    COPY_DEPENDENCIES,
+    `-DoutputDirectory=${folder}`,
+    '-DincludeScope=runtime',
   ];
   const run = promisify(execFile)('mvn', mavenArgs, { timeout: MAVEN_TIMEOUT_MS, env: environment });
   await run.catch((cause: { stdout?: string }) => {

@@ -24,8 +24,15 @@ const CHANGE_ACTIONS = [
 ];
 /** Every instance sends logs. */
 const LOG_AGENT_READERS = [
-  ...['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'syncstorage'],
-  ...['ring-*', 'log-router-*', 'generator', 'mail-sink'],
+  'webhead',
+  'keysigner',
+  'dbwriter',
+  'tokenserver',
+  'syncstorage',
+  'ring-*',
+  'log-router-*',
+  'generator',
+  'mail-sink',
 ];
 
 /**

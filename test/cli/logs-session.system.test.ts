@@ -99,7 +99,10 @@ test(
     expect(recorded.map((line) => JSON.parse(line))).toEqual([
       {
         session: { SessionId: 'operator-1', TokenValue: 'AAEAA', StreamUrl: expect.stringMatching(/^wss:/) },
-        ...{ region: REGION, operation: 'StartSession', profile: '', request },
+        region: REGION,
+        operation: 'StartSession',
+        profile: '',
+        request,
         endpoint: `https://ssm.${REGION}.amazonaws.com`,
       },
       'ended',

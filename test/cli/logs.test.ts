@@ -86,8 +86,12 @@ const attributesSchemas = {
   visualization: z.strictObject({ ...described, visState: z.string(), uiStateJSON: z.string() }),
   dashboard: z.strictObject({
     ...described,
-    ...{ hits: z.int(), panelsJSON: z.string(), optionsJSON: z.string() },
-    ...{ timeRestore: z.boolean(), timeFrom: z.string(), timeTo: z.string() },
+    hits: z.int(),
+    panelsJSON: z.string(),
+    optionsJSON: z.string(),
+    timeRestore: z.boolean(),
+    timeFrom: z.string(),
+    timeTo: z.string(),
   }),
 };
 
@@ -113,7 +117,8 @@ describe('saved objects', () => {
     const named = VIEWS.flatMap(({ query, columns, countBy }) => [
       ...[...query.matchAll(/([\w.]+):/g)].map(([, field = '']) => field).filter((field) => field !== '_exists_'),
       ...[...query.matchAll(/_exists_:([\w.]+)/g)].map(([, field = '']) => field),
-      ...[...columns, ...countBy],
+      ...columns,
+      ...countBy,
     ]);
     expect(named.filter((field) => !FIELDS.includes(field))).toEqual([]);
   });

@@ -28,7 +28,14 @@ const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cw
 const bundle = execFileSync(
   'tar',
   [
-    ...['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--mtime=@0', '-C', folder, '-c'],
+    '--sort=name',
+    '--owner=0',
+    '--group=0',
+    '--numeric-owner',
+    '--mtime=@0',
+    '-C',
+    folder,
+    '-c',
     ...programsFrom(ENTRY_POINTS.map((name) => `${name}.js`)),
     ...EXTRA_FILES,
   ],

@@ -47,7 +47,11 @@ export async function plainUser(service: AccountsService, client = clientOf(serv
     (await client.fetchKeys({ keyFetchToken, unwrapBkey })).kB;
   const mails = () => service.fixture.mails.filter(({ to }) => to === email);
   return {
-    ...{ client, email, credentials, kBOf, clock: service.fixture.clock },
+    client,
+    email,
+    credentials,
+    kBOf,
+    clock: service.fixture.clock,
     account: { uid: first.uid, normalizedEmail: email },
     owner: first.sessionToken,
     kB: await kBOf(first),

@@ -92,7 +92,17 @@ export async function signUp({ app, service }: AccountsService) {
       .id;
 
   return {
-    ...{ uid, email, owner, authorization, offline, send, must, login, authorize, redeem, register },
+    uid,
+    email,
+    owner,
+    authorization,
+    offline,
+    send,
+    must,
+    login,
+    authorize,
+    redeem,
+    register,
     signInPhone: async (name = 'Phone') => {
       const session = await login();
       const { refresh_token: refresh } = await redeem(await authorize(session), session);

@@ -33,8 +33,14 @@ export type StandInAccount = Awaited<ReturnType<typeof startStandInAccount>>;
 export const BAKE = 'bake';
 const CDK_TIMEOUT_MS = 600_000;
 const ADMINISTRATOR_OPERATIONS = [
-  ...['iam:SimulatePrincipalPolicy', 'iam:CreatePolicy', 'iam:CreatePolicyVersion', 'iam:DeletePolicyVersion'],
-  ...['iam:CreateRole', 'iam:AttachRolePolicy', 'iam:PutRolePolicy', 'cloudformation:CreateChangeSet'],
+  'iam:SimulatePrincipalPolicy',
+  'iam:CreatePolicy',
+  'iam:CreatePolicyVersion',
+  'iam:DeletePolicyVersion',
+  'iam:CreateRole',
+  'iam:AttachRolePolicy',
+  'iam:PutRolePolicy',
+  'cloudformation:CreateChangeSet',
 ];
 
 /** The account contains only the environment's public hosted zone. */

@@ -119,7 +119,11 @@ export async function startTokenService(options: TokenServiceOptions = {}): Prom
     clock,
     assertion: (input = {}) =>
       makeAssertion({
-        ...{ issuerKey, userKey, issuer: ISSUER, email: `user@${ISSUER}`, audience: ORIGIN },
+        issuerKey,
+        userKey,
+        issuer: ISSUER,
+        email: `user@${ISSUER}`,
+        audience: ORIGIN,
         expiresAt: clock.now + 60_000,
         ...input,
       }),

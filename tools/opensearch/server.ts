@@ -64,10 +64,23 @@ export async function startOpenSearch(folder: string): Promise<OpenSearch> {
   const server = spawn(
     'java',
     [
-      ...[`-Xms${HEAP_SIZE}`, `-Xmx${HEAP_SIZE}`, '-XX:ActiveProcessorCount=1', '-Dlog4j2.disable.jmx=true'],
-      ...['-cp', `${jarDirectory}/*`, 'org.codelibs.opensearch.runner.OpenSearchRunner', '-disableESLogger'],
+      `-Xms${HEAP_SIZE}`,
+      `-Xmx${HEAP_SIZE}`,
+      '-XX:ActiveProcessorCount=1',
+      '-Dlog4j2.disable.jmx=true',
+      '-cp',
+      `${jarDirectory}/*`,
+      'org.codelibs.opensearch.runner.OpenSearchRunner',
+      '-disableESLogger',
       // The first node listens on the base port plus one.
-      ...['-basePath', folder, '-numOfNode', '1', '-clusterName', 'picl-idp', '-baseHttpPort', String(port - 1)],
+      '-basePath',
+      folder,
+      '-numOfNode',
+      '1',
+      '-clusterName',
+      'picl-idp',
+      '-baseHttpPort',
+      String(port - 1),
     ],
     { stdio: 'ignore' },
   );

@@ -30,10 +30,17 @@ interface DeployTarget {
 /** Returns the arguments of `picl-idp`. In a rehearsal, alarms never fire and the nightly deletion never runs. */
 export function deployArguments({ environment, assembly, only }: DeployTarget): readonly string[] {
   return [
-    ...['deploy', environment, '--yes'],
+    'deploy',
+    environment,
+    '--yes',
     ...(assembly === undefined ? [] : ['--assembly', assembly]),
     ...(only === undefined ? [] : ['--smoke-test-regions', only]),
-    ...['--skip-check', 'nightly-deletion', '--at-once', CONCURRENT_NODE_STARTS, '--watch', '0'],
+    '--skip-check',
+    'nightly-deletion',
+    '--at-once',
+    CONCURRENT_NODE_STARTS,
+    '--watch',
+    '0',
   ];
 }
 

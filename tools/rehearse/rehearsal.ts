@@ -122,7 +122,16 @@ export async function openRehearsal({
   });
   const operator = openOperatorWorkstation(emulator, { instances, caBundleFile });
   return {
-    ...{ emulator, network, machines: instances, balancers, dns, aurora, aws, operator, stacks, progress },
+    emulator,
+    network,
+    machines: instances,
+    balancers,
+    dns,
+    aurora,
+    aws,
+    operator,
+    stacks,
+    progress,
     close: async () => {
       for (const component of [operator, instances, aws, aurora, openSearch, acmeCa, dns, balancers, network])
         await component.close();

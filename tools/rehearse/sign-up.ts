@@ -50,8 +50,12 @@ async function addStorageNode(environment: Environment, operator: OperatorWorkst
   const dbwriterHost = internalName(environment, 'dbwriter');
   const tunnelAddress = await operator.session({ role: 'tokenserver', region, host: dbwriterHost, port: HTTPS_PORT });
   const connectionOptions = [
-    ...['--dbwriter', `https://${dbwriterHost}`, '--contact', tunnelAddress],
-    ...['--operator-secret', `secretsmanager:picl-idp/${environment.name}/operator-dbwriter`],
+    '--dbwriter',
+    `https://${dbwriterHost}`,
+    '--contact',
+    tunnelAddress,
+    '--operator-secret',
+    `secretsmanager:picl-idp/${environment.name}/operator-dbwriter`,
   ];
   const outputLines: string[] = [];
   await operator.runCli(['nodes', 'list', ...connectionOptions], (line) => outputLines.push(line), region);

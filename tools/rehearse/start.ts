@@ -62,9 +62,17 @@ export async function start({ environment, only, keep, vm, assembly, json }: Sta
     : mkdtempSync(join(CACHE_DIRECTORY, `${TEMP_PREFIX}${process.pid}-`));
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const supervisorCommand = [
-    ...[process.execPath, '--disable-warning=ExperimentalWarning', `${import.meta.dirname}/supervisor.ts`],
-    ...['--environment', environment, '--assembly', assembly, '--folder', folder],
-    ...['--images', JSON.stringify(Object.fromEntries(images))],
+    process.execPath,
+    '--disable-warning=ExperimentalWarning',
+    `${import.meta.dirname}/supervisor.ts`,
+    '--environment',
+    environment,
+    '--assembly',
+    assembly,
+    '--folder',
+    folder,
+    '--images',
+    JSON.stringify(Object.fromEntries(images)),
     ...(only === undefined ? [] : ['--only', only]),
     ...(json ? ['--json'] : []),
   ];

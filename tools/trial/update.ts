@@ -51,7 +51,10 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
       const { MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod } = declared;
       await context.call('autoscaling:UpdateAutoScalingGroup', {
         AutoScalingGroupName: physicalId,
-        ...{ MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod },
+        MinSize,
+        MaxSize,
+        LaunchTemplate,
+        HealthCheckGracePeriod,
       });
       return { physicalId, attributes };
     },

@@ -18,8 +18,19 @@ const LEVEL_NAMES = new Map(
 );
 /** Fields omitted from the `name=value` list: those printed separately, and origin metadata. */
 const OMITTED_FIELDS = [
-  ...['time', 'role', 'service', 'level', 'msg', 'err'],
-  ...['id', 'pid', 'release', 'file', 'offset', 'boot', 'severity'],
+  'time',
+  'role',
+  'service',
+  'level',
+  'msg',
+  'err',
+  'id',
+  'pid',
+  'release',
+  'file',
+  'offset',
+  'boot',
+  'severity',
 ];
 /** ASCII controls and line separators, which become a space. Other controls are escaped. */
 const SEPARATORS = /[[\p{Cc}&&\p{ASCII}]\p{Zl}\p{Zp}]+/gv;
@@ -32,7 +43,10 @@ export function formatLogLine({ writtenAt, fields }: Line): string {
     ([name, value]) => !OMITTED_FIELDS.includes(name) && value !== null,
   );
   const parts = [
-    ...[time, role ?? service ?? '-', LEVEL_NAMES.get(fieldText(level)), msg ?? ''],
+    time,
+    role ?? service ?? '-',
+    LEVEL_NAMES.get(fieldText(level)),
+    msg ?? '',
     ...extraFields.map(([name, value]) => `${name}=${formatValue(value)}`),
     err === undefined ? undefined : `err=${formatValue(formatError(err))}`,
   ];

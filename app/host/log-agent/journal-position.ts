@@ -37,8 +37,12 @@ export async function rewindJournal(file: string, { lines, folder }: { lines: nu
     'journalctl',
     [
       ...(folder === undefined ? [] : [`--directory=${folder}`]),
-      ...['--quiet', `--cursor=${cursor}`, '--reverse', `--lines=${lines + 1}`],
-      ...['--output=json', `--output-fields=${SMALL_FIELD}`],
+      '--quiet',
+      `--cursor=${cursor}`,
+      '--reverse',
+      `--lines=${lines + 1}`,
+      '--output=json',
+      `--output-fields=${SMALL_FIELD}`,
     ],
     { timeout: JOURNALCTL_TIMEOUT_MS },
   );

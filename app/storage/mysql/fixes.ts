@@ -6,15 +6,15 @@ import { BINLOG_FIX, COLLATION, MysqlUnsupported } from './server-check.ts';
 /** The server's errors that go away by themselves. It would repeat any other one after a restart of the client. */
 const TEMPORARY_ERRNOS = [
   // Out of disk space, memory, threads or connections.
-  ...[3, 1021, 1030, 1037, 1038, 1040, 1041, 1114, 1135, 1203, 1226],
+  3, 1021, 1030, 1037, 1038, 1040, 1041, 1114, 1135, 1203, 1226,
   // The network or DNS.
-  ...[1042, 1043, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 4031],
+  1042, 1043, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 4031,
   // A startup, shutdown or maintenance.
-  ...[1047, 1053, 1180, 3032, 3168],
+  1047, 1053, 1180, 3032, 3168,
   // A lock, a timeout or a killed statement.
-  ...[1205, 1213, 1317, 3024, 3169],
+  1205, 1213, 1317, 3024, 3169,
   // MySQL Router or ProxySQL cannot reach the server.
-  ...[2002, 2003, 2006, 2013, 9001, 9002],
+  2002, 2003, 2006, 2013, 9001, 9002,
 ];
 /** The driver's codes for an authentication plugin that it does not support. */
 const PLUGIN_CODES = ['AUTH_SWITCH_PLUGIN_ERROR', 'MYSQL_CLEAR_PASSWORD_NOT_ENABLED'];

@@ -25,10 +25,26 @@ import { type CassandraAccess, CONCURRENCY } from './export.ts';
 
 /** The tables that hold records. */
 export const DATA_TABLES = [
-  ...['picl_claims.accounts', 'picl.account_emails', 'picl.sessions', 'picl.account_sessions', 'picl.devices'],
-  ...['picl.session_devices', 'picl.device_commands', 'picl.one_time_tokens', 'picl.newest_tokens', 'picl.mails'],
-  ...['picl.newest_mails', 'picl.limits', 'picl.events', 'picl.event_hours', 'picl.feed_readers', 'picl.nodes'],
-  ...['picl_claims.assignments', 'picl.node_users', 'picl.left_data', 'picl.left_days'],
+  'picl_claims.accounts',
+  'picl.account_emails',
+  'picl.sessions',
+  'picl.account_sessions',
+  'picl.devices',
+  'picl.session_devices',
+  'picl.device_commands',
+  'picl.one_time_tokens',
+  'picl.newest_tokens',
+  'picl.mails',
+  'picl.newest_mails',
+  'picl.limits',
+  'picl.events',
+  'picl.event_hours',
+  'picl.feed_readers',
+  'picl.nodes',
+  'picl_claims.assignments',
+  'picl.node_users',
+  'picl.left_data',
+  'picl.left_days',
 ];
 
 const OPERATION_TIMEOUT_MS = 60_000;

@@ -11,8 +11,13 @@ import { SecretUnavailable } from '../../../app/platform/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const PRODUCTION = [
-  ...['--production', '--public-url', 'https://accounts.example.org', '--ses', 'us-east-1'],
-  ...['--sender', 'accounts@example.org'],
+  '--production',
+  '--public-url',
+  'https://accounts.example.org',
+  '--ses',
+  'us-east-1',
+  '--sender',
+  'accounts@example.org',
 ];
 
 const DEFAULT_NODE = 'http://127.0.0.1:8000';

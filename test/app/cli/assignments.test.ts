@@ -55,9 +55,13 @@ beforeAll(async () => {
   await writeSecretFile(`${folder}/token-signing.json`, JSON.stringify(createSigningSecret()), { replace: false });
   await writeSecretFile(`${folder}/operator.json`, JSON.stringify(PAIR), { replace: false });
   options = {
-    ...{ service: 'sync-1.5', json: false, data: '/nowhere', dbwriter: URL },
-    ...{ contact: { host: '127.0.0.1', port: listeningPort(app) } },
-    ...{ operatorSecret: `file:${folder}/operator.json`, signingSecret: reference },
+    service: 'sync-1.5',
+    json: false,
+    data: '/nowhere',
+    dbwriter: URL,
+    contact: { host: '127.0.0.1', port: listeningPort(app) },
+    operatorSecret: `file:${folder}/operator.json`,
+    signingSecret: reference,
   };
   await addNode(node.url, { ...options, capacity: 10 }, { log: () => undefined, error: () => undefined });
 });

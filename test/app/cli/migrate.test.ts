@@ -19,7 +19,10 @@ const migrate = (...parameters: readonly string[]) =>
     '--disable-warning=ExperimentalWarning',
     'cli/picl-idp.ts',
     'migrate',
-    ...['--store', 'sqlite', '--file', temporary.file],
+    '--store',
+    'sqlite',
+    '--file',
+    temporary.file,
     ...parameters,
   ]);
 

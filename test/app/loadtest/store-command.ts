@@ -23,21 +23,21 @@ export function writeSecrets(folder: string, secret: string): { keyring: string;
 /** The settings of a dbwriter in an environment with a mail sink. @param store the store's settings, without the prefix */
 export function dbwriterVariables(region: string, keyring: string, store: object): Variables {
   const settings = {
-    ...{ PORT: 8443, URL: 'https://dbwriter.example', PUBLIC_URL: 'https://accounts.example', REGION: region },
-    ...{
-      SEALING_KEYRING_SECRET: keyring,
-      WEBHEAD_SECRET: keyring,
-      TOKENSERVER_SECRET: keyring,
-      OPERATOR_SECRET: keyring,
-    },
-    ...{
-      MAIL_TRANSPORT: 'smtp',
-      SMTP_HOST: '127.0.0.1',
-      SMTP_PORT: 2525,
-      SMTP_TLS: false,
-      MAIL_SENDER: 'a@example.org',
-    },
-    ...{ MAIL_CONTENT_URL: 'https://accounts.example/pages', MAIL_SYNC_URL: 'https://accounts.example/pages/connect' },
+    PORT: 8443,
+    URL: 'https://dbwriter.example',
+    PUBLIC_URL: 'https://accounts.example',
+    REGION: region,
+    SEALING_KEYRING_SECRET: keyring,
+    WEBHEAD_SECRET: keyring,
+    TOKENSERVER_SECRET: keyring,
+    OPERATOR_SECRET: keyring,
+    MAIL_TRANSPORT: 'smtp',
+    SMTP_HOST: '127.0.0.1',
+    SMTP_PORT: 2525,
+    SMTP_TLS: false,
+    MAIL_SENDER: 'a@example.org',
+    MAIL_CONTENT_URL: 'https://accounts.example/pages',
+    MAIL_SYNC_URL: 'https://accounts.example/pages/connect',
     ...store,
   };
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [`DBWRITER_${name}`, String(value)]));

@@ -127,12 +127,26 @@ test('an empty environment reports every required setting', () => {
   const missing = (errors: readonly string[]) =>
     errors.map((message) => message.match(/^[A-Z]+_(\w+): is missing, allowed: ./)?.[1]);
   expect(missing(collectErrors(() => readKeysignerConfig({})))).toEqual([
-    ...['PORT', 'URL', 'DOMAIN', 'ISSUER', 'TOKEN_KEY_SET_SECRET', 'WEBHEAD_SECRET'],
+    'PORT',
+    'URL',
+    'DOMAIN',
+    'ISSUER',
+    'TOKEN_KEY_SET_SECRET',
+    'WEBHEAD_SECRET',
   ]);
   expect(missing(collectErrors(() => readWebheadConfig({})))).toEqual([
-    ...['PORT', 'PROCESSES', 'PUBLIC_URL', 'CONTENT_URL', 'PAGES_FOLDER', 'STORE'],
-    ...['DBWRITER_URL', 'DBWRITER_SECRET', 'KEYSIGNER_URL', 'KEYSIGNER_SECRET'],
-    ...['STRETCHER_THREADS', 'REDIRECT_DOMAIN'],
+    'PORT',
+    'PROCESSES',
+    'PUBLIC_URL',
+    'CONTENT_URL',
+    'PAGES_FOLDER',
+    'STORE',
+    'DBWRITER_URL',
+    'DBWRITER_SECRET',
+    'KEYSIGNER_URL',
+    'KEYSIGNER_SECRET',
+    'STRETCHER_THREADS',
+    'REDIRECT_DOMAIN',
   ]);
 });
 

@@ -137,7 +137,9 @@ export function describeAssignments(
       await store.unassignUser(moved);
       await store.retireUser(retired.email);
       expect([await signInNewUser(), await signInNewUser(), await signInNewUser(), await signInNewUser()]).toEqual([
-        ...['assigned', 'assigned', 'assigned'],
+        'assigned',
+        'assigned',
+        'assigned',
         'no-capacity',
       ]);
       expect((await store.nodesOf(SERVICE)).find((one) => one.node === node)?.load).toBe(3);

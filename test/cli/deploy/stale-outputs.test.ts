@@ -7,7 +7,10 @@ import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const PROD = stacksOf(sharedStacks(), 'prod').map((stack) => ({
   ...stack,
-  ...{ id: stack.name, status: 'CREATE_COMPLETE', createdAt: 1, updatedAt: 1 },
+  id: stack.name,
+  status: 'CREATE_COMPLETE',
+  createdAt: 1,
+  updatedAt: 1,
 }));
 const staleIn = (deployed: typeof PROD, isResumed: boolean) =>
   PROD.filter(({ name }) => readsStaleOutputs(name, deployed, isResumed)).map(({ name }) => name);

@@ -113,7 +113,10 @@ describe('with credentials', () => {
   test('looks up the account, the closest public hosted zone, suitable zones and the role', async () => {
     expect(await answersTo(CLUSTERS)).toEqual({
       ...CLUSTERS,
-      ...{ name: 'prod', store: 'cassandra', sync: true, account: ACCOUNT },
+      name: 'prod',
+      store: 'cassandra',
+      sync: true,
+      account: ACCOUNT,
       publicZone: { id: 'ZPUBLIC000', name: 'idp.example.com' },
       zones: [
         { name: 'us-east-1b', id: 'use1-az1' },
@@ -188,14 +191,14 @@ describe('without credentials', () => {
 
   test('takes the values as options, accepts ordinary variations, and does not call AWS', async () => {
     const answers = await answersTo({
-      ...{
-        name: ' Team ',
-        domain: 'https://IDP.Example.com./',
-        size: 'Box',
-        regions: ['US-EAST-1,'],
-        mailbox: 'Ops@example.com',
-      },
-      ...{ account: '1234-5678-9012', hostedZoneId: '/hostedzone/ZPUBLIC000', zones: ['us-east-1a=use1-az1'] },
+      name: ' Team ',
+      domain: 'https://IDP.Example.com./',
+      size: 'Box',
+      regions: ['US-EAST-1,'],
+      mailbox: 'Ops@example.com',
+      account: '1234-5678-9012',
+      hostedZoneId: '/hostedzone/ZPUBLIC000',
+      zones: ['us-east-1a=use1-az1'],
     });
     expect(answers).toMatchObject({ ...BASE, name: 'team', account: ACCOUNT, publicZone: { id: 'ZPUBLIC000' } });
     expect(requestCount).toBe(0);

@@ -16,7 +16,11 @@ export const CLUSTERS = (['cassandra', 'mysql'] as const).flatMap((store) =>
 export function answersFor(topology: Topology | undefined = BOX, changes: Partial<Answers> = {}): Answers {
   const controls = { isolateDbwriters: true, roles: { operators: ['idp-operator'], deployers: ['idp-ci'] } };
   return {
-    ...{ ...topology, name: 'live', account: '123456789012', domain: 'example.com', mailbox: 'ops@example.com' },
+    ...topology,
+    name: 'live',
+    account: '123456789012',
+    domain: 'example.com',
+    mailbox: 'ops@example.com',
     publicZone: { id: 'ZPUBLIC000', name: 'example.com' },
     zones: Object.entries(REGIONS).flatMap(([region, prefix]) =>
       [...'abc'].map((letter, index) => ({ name: region + letter, id: `${prefix}-az${index + 1}` })),

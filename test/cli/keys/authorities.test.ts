@@ -60,7 +60,10 @@ function described(text: string) {
 }
 
 const deps = (): CaRotationDeps => ({
-  ...{ secrets, store, environment: 'test', now: Date.now },
+  secrets,
+  store,
+  environment: 'test',
+  now: Date.now,
   loadedCertificates: async (node) => {
     const secret = loaded.get(node);
     if (secret === undefined) return undefined;

@@ -89,10 +89,22 @@ test(
     ]);
     expect(said.slice(3, -1).sort()).toEqual(
       [
-        ...['idp-key-set', 'log-agent', 'log-router', 'operator-dbwriter'],
-        ...['ring-node/ring-1', 'ring-node/ring-7', 'ring-role/dbwriter', 'ring-role/operator'],
-        ...['ring-role/tokenserver', 'ring-role/webhead', 'sealing-keyring', 'token-key-set'],
-        ...['token-signing', 'tokenserver-dbwriter', 'webhead-dbwriter', 'webhead-keysigner'],
+        'idp-key-set',
+        'log-agent',
+        'log-router',
+        'operator-dbwriter',
+        'ring-node/ring-1',
+        'ring-node/ring-7',
+        'ring-role/dbwriter',
+        'ring-role/operator',
+        'ring-role/tokenserver',
+        'ring-role/webhead',
+        'sealing-keyring',
+        'token-key-set',
+        'token-signing',
+        'tokenserver-dbwriter',
+        'webhead-dbwriter',
+        'webhead-keysigner',
       ].map((name) => `${nameOf(name)}: created`),
     );
     // The witness region also has replicas of the Cassandra node and log agent secrets.

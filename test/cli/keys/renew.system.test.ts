@@ -27,8 +27,12 @@ import { DEV } from '../../support/construct-stack.ts';
 
 const TEST_TIMEOUT_MS = 60_000;
 const WITH_CERTIFICATES = [
-  ...['authority log-authority', 'certificate log-router', 'authority ring-authority/nodes'],
-  ...['authority ring-authority/clients', 'certificate log-agent', 'certificate ring-node/ring-1'],
+  'authority log-authority',
+  'certificate log-router',
+  'authority ring-authority/nodes',
+  'authority ring-authority/clients',
+  'certificate log-agent',
+  'certificate ring-node/ring-1',
   'certificate ring-node/ring-7',
 ];
 
@@ -111,11 +115,15 @@ test(
     const remedy = `npx picl-idp keys renew ${environment.name}`;
     expect((await examined()).filter(({ verdict }) => verdict !== 'ok')).toEqual([
       {
-        ...{ subject: `certificate ${nameOf('log-router')}`, verdict: 'fault', remedy },
+        subject: `certificate ${nameOf('log-router')}`,
+        verdict: 'fault',
+        remedy,
         detail: expect.stringMatching(/^expires on \d{4}-\d\d-\d\d, in 5[45] days$/),
       },
       {
-        ...{ subject: `certificate ${nameOf('ring-node/ring-1')}`, verdict: 'fault', remedy },
+        subject: `certificate ${nameOf('ring-node/ring-1')}`,
+        verdict: 'fault',
+        remedy,
         detail: `expired on ${inDays(-1)}`,
       },
     ]);
@@ -184,7 +192,8 @@ test(
   'finds instances by role and launch time',
   async () => {
     const ec2 = new EC2Client({
-      ...{ endpoint: moto.url, region: 'us-west-2' },
+      endpoint: moto.url,
+      region: 'us-west-2',
       credentials: { accessKeyId: 'moto', secretAccessKey: 'moto' },
     });
     const Tags = Object.entries({ 'picl-idp:environment': environment.name, 'picl-idp:role': 'webhead' }).map(
@@ -192,7 +201,10 @@ test(
     );
     const { Instances: [instance] = [] } = await ec2.send(
       new RunInstancesCommand({
-        ...{ ImageId: 'ami-00000000', MinCount: 1, MaxCount: 1, InstanceType: 'm7g.large' },
+        ImageId: 'ami-00000000',
+        MinCount: 1,
+        MaxCount: 1,
+        InstanceType: 'm7g.large',
         TagSpecifications: [{ ResourceType: 'instance', Tags }],
       }),
     );

@@ -7,18 +7,19 @@ import { isSourceName, sourceFilesBelow } from '../../../cli/project/source-file
 import { tempDir } from '../../support/temp-dir.ts';
 
 test.each([
-  ...[
-    '.DS_Store',
-    '._log.ts',
-    '.log.ts.swp',
-    '.#log.ts',
-    '#log.ts#',
-    'log.ts~',
-    'log.ts.orig',
-    'log.ts.rej',
-    'log.ts.bak',
-  ],
-  ...['4913', 'Thumbs.db', 'log.ts___jb_tmp___', 'log.LOCAL.4711.ts'],
+  '.DS_Store',
+  '._log.ts',
+  '.log.ts.swp',
+  '.#log.ts',
+  '#log.ts#',
+  'log.ts~',
+  'log.ts.orig',
+  'log.ts.rej',
+  'log.ts.bak',
+  '4913',
+  'Thumbs.db',
+  'log.ts___jb_tmp___',
+  'log.LOCAL.4711.ts',
 ])('%s is ignored', (name) => expect(isSourceName(`app/platform/${name}`)).toBe(false));
 
 test.each(['log.ts', 'picl-idp.caddyfile', 'style.css', 'swap.ts', 'tmp.ts'])('%s is a source', (name) =>

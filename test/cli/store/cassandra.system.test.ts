@@ -38,7 +38,11 @@ async function startCluster(cleanup: AsyncDisposableStack) {
   const folder = tempDir(memoryTmpdir());
   const ports = await findPorts({ cassandraCql: 0, cassandraInternode: 0, cassandraManagement: 0, cassandraJmx: 0 });
   const { child, bringUp, connection } = await startBoxCassandra({
-    ...{ folder, secretsFolder: folder, ports, log: SILENT, onFatalExit: () => undefined },
+    folder,
+    secretsFolder: folder,
+    ports,
+    log: SILENT,
+    onFatalExit: () => undefined,
     jarsFolder: await fetchCassandra({ root: process.cwd() }),
     output: (stream) => stream.resume(),
   });
@@ -57,19 +61,22 @@ async function startCluster(cleanup: AsyncDisposableStack) {
   );
   const dbwriter = openStore({
     settings: {
-      ...{ STORE: 'cassandra', CASSANDRA_CONTACT_POINTS: [address], CASSANDRA_PORT: cqlPort },
-      ...{ CASSANDRA_DATA_CENTRE: dataCentre, CASSANDRA_ROLE_SECRET: connection.roleSecrets.DBWRITER },
-      ...{ CASSANDRA_REQUESTS_MAX: 1024, CASSANDRA_REQUEST_MS_MAX: 60_000 },
-      ...{ CASSANDRA_CONFIRMATIONS_MAX: 128, CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: 10_000 },
+      STORE: 'cassandra',
+      CASSANDRA_CONTACT_POINTS: [address],
+      CASSANDRA_PORT: cqlPort,
+      CASSANDRA_DATA_CENTRE: dataCentre,
+      CASSANDRA_ROLE_SECRET: connection.roleSecrets.DBWRITER,
+      CASSANDRA_REQUESTS_MAX: 1024,
+      CASSANDRA_REQUEST_MS_MAX: 60_000,
+      CASSANDRA_CONFIRMATIONS_MAX: 128,
+      CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: 10_000,
     },
-    ...{
-      region: dataCentre,
-      accountsHost: HOST,
-      sessionIdleMs: SESSION_IDLE_MS,
-      migrate: false,
-      now: Date.now,
-      log: SILENT,
-    },
+    region: dataCentre,
+    accountsHost: HOST,
+    sessionIdleMs: SESSION_IDLE_MS,
+    migrate: false,
+    now: Date.now,
+    log: SILENT,
   });
   cleanup.defer(() => dbwriter.close());
   return { target: ringFileTarget(file, { contact: undefined }), dbwriter, bringUp };
@@ -134,8 +141,16 @@ test('init enables account security only on a new cluster with images that suppo
   const routed = { ...contact, port: 0, route: async () => contact };
   const init = async (supportsSecurity: () => Promise<boolean>) => {
     await initializeCluster({
-      ...{ plan, contact: routed, logins, hosts, supportsSecurity, atOnce: 1, ownerName: 'test' },
-      ...{ open: openCqlSession, clock: systemClock, onProgress: () => undefined },
+      plan,
+      contact: routed,
+      logins,
+      hosts,
+      supportsSecurity,
+      atOnce: 1,
+      ownerName: 'test',
+      open: openCqlSession,
+      clock: systemClock,
+      onProgress: () => undefined,
     });
     return isSecurityEnabled(session);
   };

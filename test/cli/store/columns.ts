@@ -6,11 +6,18 @@ import type { Database } from '../../../app/storage/sql/schema.ts';
 /** Tables and columns that a move leaves out on purpose. */
 const LEFT_OUT = [
   // Revoked rows are not copied.
-  ...['accounts.deadAt', 'sessions.deadAt', 'oneTimeTokens.deadAt'],
+  'accounts.deadAt',
+  'sessions.deadAt',
+  'oneTimeTokens.deadAt',
   // The first assignment releases capacity.
   'nodes.available',
   // The target has its own schema, locks, leases and settings. The uid counter is raised.
-  ...['migrations', 'locks', 'feedReaders', 'dynamic_settings', 'counters', 'replication'],
+  'migrations',
+  'locks',
+  'feedReaders',
+  'dynamic_settings',
+  'counters',
+  'replication',
 ];
 
 export async function forgottenSqlColumns(database: Database): Promise<readonly string[]> {

@@ -42,8 +42,16 @@ export const MESSAGE = { uid: OWNER.uid, command: 'tab', payload: '{}', sender: 
 
 /** The live records in the sample. */
 export const COUNTS = {
-  ...{ nodes: 2, accounts: 2, sessions: 3, devices: 3, tokens: 3 },
-  ...{ messages: 3, mails: 2, limits: 1, users: 6, events: 6 },
+  nodes: 2,
+  accounts: 2,
+  sessions: 3,
+  devices: 3,
+  tokens: 3,
+  messages: 3,
+  mails: 2,
+  limits: 1,
+  users: 6,
+  events: 6,
 };
 
 const keyOf = ({ uid }: { uid: string }) => ACCOUNTS.find((account) => account.uid === uid) ?? OWNER;

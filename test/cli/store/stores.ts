@@ -54,7 +54,10 @@ export function cassandraStore(now = Date.now): TestStore & { client: CassandraC
     marker = next;
   };
   const store: MovableStore = {
-    ...{ name: 'the model', ...createCassandraExport(access), ...importPort, setMarker },
+    name: 'the model',
+    ...createCassandraExport(access),
+    ...importPort,
+    setMarker,
     write: (kind, records, next) => importPort.write(kind, records, next).then(() => setMarker(next)),
     clear: async () => void Object.assign(client, simulatedCassandra({ now })),
     readMarker: async () => marker,

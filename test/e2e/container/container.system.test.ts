@@ -81,7 +81,10 @@ async function writeJourney(mount: string, plan: object): Promise<void> {
   cpSync(realpathSync(await run('which', ['caddy'])), join(mount, 'caddy'));
   cpSync('Caddyfile', join(mount, 'Caddyfile'));
   await run('node_modules/.bin/esbuild', [
-    ...['test/e2e/container/journey.ts', '--bundle', '--platform=node', '--format=esm'],
+    'test/e2e/container/journey.ts',
+    '--bundle',
+    '--platform=node',
+    '--format=esm',
     '--banner:js=const require = process.getBuiltinModule("module").createRequire(import.meta.url);',
     `--outfile=${mount}/journey.mjs`,
   ]);
@@ -90,8 +93,19 @@ async function writeJourney(mount: string, plan: object): Promise<void> {
 /** Configures nginx with the guide's lines and a self-signed certificate. @param port replaces Docker's port mapping */
 async function writeNginx(mount: string, port: string): Promise<void> {
   await run('openssl', [
-    ...['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', `/CN=${DOMAIN}`],
-    ...['-addext', `subjectAltName=DNS:${DOMAIN}`, '-keyout', `${mount}/key.pem`, '-out', `${mount}/nginx.pem`],
+    'req',
+    '-x509',
+    '-newkey',
+    'rsa:2048',
+    '-nodes',
+    '-subj',
+    `/CN=${DOMAIN}`,
+    '-addext',
+    `subjectAltName=DNS:${DOMAIN}`,
+    '-keyout',
+    `${mount}/key.pem`,
+    '-out',
+    `${mount}/nginx.pem`,
   ]);
   const [, locations = ''] = /```nginx\n([^`]+)```/.exec(GUIDE) ?? [];
   const server = `listen 443 ssl; ssl_certificate ${mount}/nginx.pem; ssl_certificate_key ${mount}/key.pem; ${locations.replace(':8080', `:${port}`)}`;

@@ -43,10 +43,18 @@ test('the package installs without scripts and without the CDK, and keeps its re
     ['aws-cdk', 'aws-cdk-lib', 'constructs'].filter((name) => existsSync(join(project, 'node_modules', name))),
   ).toEqual([]);
   const paths = [
-    ...['package.json', 'client-dist/client/onepw.js', 'app/client/index.ts', 'lib/stacks/topology.ts'],
+    'package.json',
+    'client-dist/client/onepw.js',
+    'app/client/index.ts',
+    'lib/stacks/topology.ts',
     // Bundlers found these before the package had `exports`.
-    ...['client-dist/client', 'client-dist/client/onepw', 'app/client', 'app/client/onepw'],
-    ...['lib/stacks/topology', 'regions/schema', 'regions/recorded-images.json'],
+    'client-dist/client',
+    'client-dist/client/onepw',
+    'app/client',
+    'app/client/onepw',
+    'lib/stacks/topology',
+    'regions/schema',
+    'regions/recorded-images.json',
   ];
   const script = `for (const path of ${JSON.stringify(paths)}) require.resolve('picl-idp/' + path);
     import('picl-idp').then((client) => console.log(typeof client.createAccountsClient));`;
@@ -57,8 +65,20 @@ test('the package installs without scripts and without the CDK, and keeps its re
 
 test('init creates a project whose test passes, and deploy deploys it', async () => {
   const answers = [
-    ...['--domain', 'idp.example.org', '--mailbox', 'operators@example.org', '--regions', 'us-east-1', '--size', 'box'],
-    ...['--account', '111111111111', '--hosted-zone-id', 'Z0DEV6789ABCDEFGHIJK', '--zones', 'us-east-1a=use1-az1'],
+    '--domain',
+    'idp.example.org',
+    '--mailbox',
+    'operators@example.org',
+    '--regions',
+    'us-east-1',
+    '--size',
+    'box',
+    '--account',
+    '111111111111',
+    '--hosted-zone-id',
+    'Z0DEV6789ABCDEFGHIJK',
+    '--zones',
+    'us-east-1a=use1-az1',
   ];
   const { environment, dollarsAMonth } = JSON.parse(await run('npx', 'picl-idp', 'init', '--json', ...answers));
   expect(dollarsAMonth).toBeGreaterThan(10);

@@ -30,9 +30,25 @@ test(
     expect(exitCode).toBe(EXIT_CODES[result.verdict]);
     expect(succeeded(result)).toEqual([
       'active-session',
-      ...['assertion.expired', 'assertion.forged', 'assertion.malformed', 'assertion.unreachable', 'certificate'],
-      ...['email', 'key-data', 'keys', 'login', 'oauth-token', 'password-change', 'password-reset', 'poll'],
-      ...['reset-request', 'sign-up', 'storage.read', 'storage.write', 'sync-token.new', 'sync-token.returning'],
+      'assertion.expired',
+      'assertion.forged',
+      'assertion.malformed',
+      'assertion.unreachable',
+      'certificate',
+      'email',
+      'key-data',
+      'keys',
+      'login',
+      'oauth-token',
+      'password-change',
+      'password-reset',
+      'poll',
+      'reset-request',
+      'sign-up',
+      'storage.read',
+      'storage.write',
+      'sync-token.new',
+      'sync-token.returning',
       'verify',
     ]);
     expect(result.criteria.map(({ id }) => id)).toEqual(Array.from({ length: 19 }, (_, index) => index + 1));

@@ -39,9 +39,16 @@ export function lostZoneResult({ slowdown = 1, points = 36 } = {}): LoadTestResu
   const failing = (t: number) => (t >= 180 && t < 200 ? 0.22 : 0);
   const latency = (ms: number) => ({ p50: ms, p95: ms * 1.7, p99: ms * 2.6, max: ms * 9 });
   const step = (name: string, startsAt: number, seconds: number) => ({
-    ...{ name, startsAt, seconds, invalidReason: null },
+    name,
+    startsAt,
+    seconds,
+    invalidReason: null,
     requests: REQUESTS.map(([name, perSecond, ms]) => ({
-      ...{ name, perSecond, count: Math.round(perSecond * seconds), wrong: 0, latency: latency(ms * slowdown) },
+      name,
+      perSecond,
+      count: Math.round(perSecond * seconds),
+      wrong: 0,
+      latency: latency(ms * slowdown),
       failed: startsAt === 0 ? 0 : Math.round(perSecond * 4.4),
     })),
   });
@@ -112,7 +119,9 @@ export function lostZoneResult({ slowdown = 1, points = 36 } = {}): LoadTestResu
     ],
     hop: { via: 'HAProxy', samples: 750, ...latency(0.8) },
     cost: {
-      ...{ dollarsAMonth: 4480, budgetDollarsAMonth: 3500, requestsPerSecond: 900 },
+      dollarsAMonth: 4480,
+      budgetDollarsAMonth: 3500,
+      requestsPerSecond: 900,
       groups: [
         { group: 'Instances', dollarsAMonth: 2100 },
         { group: 'Firewall', dollarsAMonth: 1430 },
@@ -126,8 +135,19 @@ export function lostZoneResult({ slowdown = 1, points = 36 } = {}): LoadTestResu
 export function emptyResult(): LoadTestResult {
   return {
     ...lostZoneResult(),
-    ...{ verdict: 'invalid', summary: 'nothing was judged', commit: null, hop: null, cost: null },
-    ...{ criteria: [], instances: [], generators: [], steps: [], errors: [], faults: [], cpu: [], replicationLag: [] },
+    verdict: 'invalid',
+    summary: 'nothing was judged',
+    commit: null,
+    hop: null,
+    cost: null,
+    criteria: [],
+    instances: [],
+    generators: [],
+    steps: [],
+    errors: [],
+    faults: [],
+    cpu: [],
+    replicationLag: [],
     timeline: { at: [], duePerSecond: [], completedPerSecond: [], latenessP99: [], requests: [] },
   };
 }

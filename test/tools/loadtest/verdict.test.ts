@@ -45,9 +45,18 @@ function judge({ also, load, ms, ...changes }: Changes = {}) {
   const faults = changes.faults ?? [];
   const periods = splitIntoPeriods(measurements, steps, faults, changes.host?.busyPercents);
   const result = judgeRun({
-    ...{ scale: 0.01, isSoak: false, skipped: [], seededAccounts: 20_000, lag: lagOf(() => ({})), cost: COST },
-    ...{ topology: { regions: 2, hasWitness: false }, measurements, faults, periods },
-    ...{ connections: CONNECTIONS, host: undefined },
+    scale: 0.01,
+    isSoak: false,
+    skipped: [],
+    seededAccounts: 20_000,
+    lag: lagOf(() => ({})),
+    cost: COST,
+    topology: { regions: 2, hasWitness: false },
+    measurements,
+    faults,
+    periods,
+    connections: CONNECTIONS,
+    host: undefined,
     ...changes,
   });
   return {

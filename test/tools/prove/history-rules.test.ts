@@ -49,17 +49,26 @@ const at = (id: string, invokedAt: number) => ({
 });
 const create = (id: string, invokedAt: number, uid: string, changes: Partial<Create> = {}): Create => ({
   ...at(id, invokedAt),
-  ...{ kind: 'create', email: EMAIL, uid, replacesUid: undefined, verified: false, password: password(1) },
+  kind: 'create',
+  email: EMAIL,
+  uid,
+  replacesUid: undefined,
+  verified: false,
+  password: password(1),
   ...changes,
 });
 const verify = (id: string, invokedAt: number, uid: string, changes: Partial<Verify> = {}): Verify => ({
   ...at(id, invokedAt),
-  ...{ kind: 'verify', email: EMAIL, uid },
+  kind: 'verify',
+  email: EMAIL,
+  uid,
   ...changes,
 });
 const remove = (id: string, invokedAt: number, uid: string, changes: Partial<Delete> = {}): Delete => ({
   ...at(id, invokedAt),
-  ...{ kind: 'delete', email: EMAIL, uid },
+  kind: 'delete',
+  email: EMAIL,
+  uid,
   ...changes,
 });
 const set = (
@@ -69,7 +78,11 @@ const set = (
   changes: Partial<SetPassword> = {},
 ): SetPassword => ({
   ...at(id, invokedAt),
-  ...{ kind: 'set-password', email: EMAIL, uid, seenGeneration: from, password: password(to) },
+  kind: 'set-password',
+  email: EMAIL,
+  uid,
+  seenGeneration: from,
+  password: password(to),
   ...changes,
 });
 const read = (
@@ -79,22 +92,29 @@ const read = (
   changes: Partial<ReadAccount> = {},
 ): ReadAccount => ({
   ...at(id, invokedAt),
-  ...{ kind: 'read-account', email: EMAIL, seen },
+  kind: 'read-account',
+  email: EMAIL,
+  seen,
   ...changes,
 });
 const opened = (id: string, invokedAt: number, changes: Partial<SessionCreation> = {}): SessionCreation => ({
   ...at(id, invokedAt),
-  ...{ kind: 'session-birth', storedId: 's1', uid: 'u1', generation: 1 },
+  kind: 'session-birth',
+  storedId: 's1',
+  uid: 'u1',
+  generation: 1,
   ...changes,
 });
 const ended = (id: string, invokedAt: number, changes: Partial<SessionRevocation> = {}): SessionRevocation => ({
   ...at(id, invokedAt),
-  ...{ kind: 'session-death', storedId: 's1' },
+  kind: 'session-death',
+  storedId: 's1',
   ...changes,
 });
 const used = (id: string, invokedAt: number, changes: Partial<SessionUse> = {}): SessionUse => ({
   ...at(id, invokedAt),
-  ...{ kind: 'session-use', storedId: 's1' },
+  kind: 'session-use',
+  storedId: 's1',
   ...changes,
 });
 const token = (
@@ -104,13 +124,19 @@ const token = (
   changes: Partial<TokenCreation> = {},
 ): TokenCreation => ({
   ...at(id, invokedAt),
-  ...{ kind: 'token-birth', tokenKind: 'accountResetToken', storedId, uid: 'u1', generation: 1 },
-  ...{ newestOf: 'accountResetToken of u1', expiresAt: END + 1 },
+  kind: 'token-birth',
+  tokenKind: 'accountResetToken',
+  storedId,
+  uid: 'u1',
+  generation: 1,
+  newestOf: 'accountResetToken of u1',
+  expiresAt: END + 1,
   ...changes,
 });
 const taken = (id: string, invokedAt: number, storedId: string, changes: Partial<TokenUse> = {}): TokenUse => ({
   ...at(id, invokedAt),
-  ...{ kind: 'token-use', storedId },
+  kind: 'token-use',
+  storedId,
   ...changes,
 });
 

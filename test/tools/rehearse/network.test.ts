@@ -68,9 +68,16 @@ test.each([
 );
 
 const link = {
-  ...{ region: 'us-east-1', subnetId: 'subnet-webhead', address: '10.40.8.4', macAddress: '02:00:00:00:00:01' },
-  ...{ securityGroupIds: ['sg-webhead'], isPublic: false, host: 'webhead-1', name: 'ens5', port: 'link1' },
-  ...{ subnet: { id: 'subnet-webhead', range: '10.40.8.0/24', zone: 'us-east-1a', routes: [], reachesS3: false } },
+  region: 'us-east-1',
+  subnetId: 'subnet-webhead',
+  address: '10.40.8.4',
+  macAddress: '02:00:00:00:00:01',
+  securityGroupIds: ['sg-webhead'],
+  isPublic: false,
+  host: 'webhead-1',
+  name: 'ens5',
+  port: 'link1',
+  subnet: { id: 'subnet-webhead', range: '10.40.8.0/24', zone: 'us-east-1a', routes: [], reachesS3: false },
   isSetUp: true,
 };
 

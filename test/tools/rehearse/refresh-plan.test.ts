@@ -8,7 +8,10 @@ const NEW_FIRST = { minHealthyPercentage: 100, maxHealthyPercentage: 134 };
 const OLD_FIRST = { minHealthyPercentage: 0, maxHealthyPercentage: 100 };
 
 const old = (id: string, others: Partial<GroupMember> = {}): GroupMember => ({
-  ...{ id, zone: 'a', isNew: false, isReady: true },
+  id,
+  zone: 'a',
+  isNew: false,
+  isReady: true,
   ...others,
 });
 const fresh = (id: string, others: Partial<GroupMember> = {}): GroupMember => old(id, { isNew: true, ...others });

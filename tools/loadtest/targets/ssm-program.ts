@@ -46,8 +46,11 @@ export function ssmProgram(instance: Instance, unit: Unit, { defer, signal }: Ru
     const { out, err } = outputPaths(name);
     const properties = [
       ...unit.properties,
-      ...[`RuntimeMaxSec=${unit.secondsMax}`, 'RemainAfterExit=yes', 'LimitNOFILE=65536'],
-      ...[`StandardOutput=file:${out}`, `StandardError=file:${err}`],
+      `RuntimeMaxSec=${unit.secondsMax}`,
+      'RemainAfterExit=yes',
+      'LimitNOFILE=65536',
+      `StandardOutput=file:${out}`,
+      `StandardError=file:${err}`,
     ];
     // If this script cannot reach the instance, `RuntimeMaxSec` still stops the unit.
     const stopScript = `systemctl stop ${name}; systemctl reset-failed ${name}; rm -f ${out} ${err}`;

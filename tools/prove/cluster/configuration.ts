@@ -62,7 +62,12 @@ export async function configureNode(
   const joinMode = await readJoinMode(volume.RING_NODE_DATA_FOLDER);
   await validateVolume(volume, { now: Date.now(), claimVolume: false, thoughAway: false });
   const nodeDescription: CassandraNodeDescription = {
-    ...{ name, address, cluster: clusterName, dataCentre, rack, seeds },
+    name,
+    address,
+    cluster: clusterName,
+    dataCentre,
+    rack,
+    seeds,
     dataFolder: volume.RING_NODE_DATA_FOLDER,
     configurationFolder,
     libraryFolder: jarsFolder,

@@ -255,7 +255,10 @@ async function initializeSchema(file: string, onProgress: InitializeOptions['onP
   const { plan, contact } = target;
   const hosts = target.openHosts();
   const deps: InitializeOptions = {
-    ...{ plan, contact, hosts, onProgress },
+    plan,
+    contact,
+    hosts,
+    onProgress,
     logins: await readAllLogins(target),
     atOnce: plan.nodes.length,
     ownerName: processLabel(),

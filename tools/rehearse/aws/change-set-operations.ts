@@ -103,7 +103,12 @@ async function readSubmittedStack(
     // The resource registry needs unique stack names, but the bootstrap stack has the same name in every region.
     name: name.includes(region) ? name : `${name}-${region}`,
     ...parseStackName(name, region),
-    ...{ account, region, body, dependencies: [], bootstrap: undefined, terminationProtection: false },
+    account,
+    region,
+    body,
+    dependencies: [],
+    bootstrap: undefined,
+    terminationProtection: false,
     tags: Object.fromEntries(readPairs(call, 'Tags').map(([key, value = '']) => [key, value])),
     importsExisting: stringParameter(call, 'ImportExistingResources') === 'true',
     executionRoleArn: stringParameter(call, 'RoleARN') ?? existing?.assembled.executionRoleArn,
@@ -138,7 +143,11 @@ function describeChangeSet({ id, name, createdAt, entry, desired }: ChangeSet) {
   const { template, tags } = entry.assembled;
   const isEmpty = isDeepStrictEqual([template, tags], [desired.template, desired.tags]);
   return {
-    ...{ ChangeSetId: id, ChangeSetName: name, StackId: entry.id, StackName: entry.name, CreationTime: createdAt },
+    ChangeSetId: id,
+    ChangeSetName: name,
+    StackId: entry.id,
+    StackName: entry.name,
+    CreationTime: createdAt,
     Status: isEmpty ? 'FAILED' : 'CREATE_COMPLETE',
     StatusReason: isEmpty ? NO_CHANGES : undefined,
     ExecutionStatus: isEmpty ? 'UNAVAILABLE' : 'AVAILABLE',

@@ -17,8 +17,12 @@ import { RUNTIME_DIRECTORY, readPid } from './runtime-directory.ts';
 const VM_COMMAND_TIMEOUT_SECONDS = 300;
 const SHELL = ['/bin/bash'];
 const LOG_COMMAND = [
-  ...['/opt/picl-idp/node/bin/node', '/opt/picl-idp/release/picl-idp.js'],
-  ...['logs', 'tail', '--files', '/var/log/picl-idp'],
+  '/opt/picl-idp/node/bin/node',
+  '/opt/picl-idp/release/picl-idp.js',
+  'logs',
+  'tail',
+  '--files',
+  '/var/log/picl-idp',
 ];
 
 /**

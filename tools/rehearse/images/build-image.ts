@@ -37,8 +37,17 @@ const DOWNLOADS = ['/opt/cassandra/lib', '/opt/caddy'];
  * processes or mounts are left behind, even after a crash.
  */
 const KILL_WITH_PARENT = [
-  ...['setpriv', '--pdeathsig', 'KILL'],
-  ...['unshare', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'private'],
+  'setpriv',
+  '--pdeathsig',
+  'KILL',
+  'unshare',
+  '--mount',
+  '--pid',
+  '--fork',
+  '--kill-child',
+  '--mount-proc',
+  '--propagation',
+  'private',
 ] as const;
 /** There is no HOME, because Image Builder runs the steps through SSM, which may not set it. */
 const STEP_ENVIRONMENT = {

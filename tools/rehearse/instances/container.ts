@@ -49,9 +49,19 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
   mkdirSync(cgroup, { recursive: true });
   const consoleDescriptor = openSync(consoleFile, 'w');
   const nspawn = [
-    ...['systemd-nspawn', '--quiet', `--directory=${root}`, '--boot', `--machine=${name}`, `--hostname=${hostname}`],
+    'systemd-nspawn',
+    '--quiet',
+    `--directory=${root}`,
+    '--boot',
+    `--machine=${name}`,
+    `--hostname=${hostname}`,
     // No systemd runs outside the containers, so there is nothing to register with.
-    ...['--register=no', '--keep-unit', '--link-journal=no', '--resolv-conf=off', '--timezone=off', '--console=pipe'],
+    '--register=no',
+    '--keep-unit',
+    '--link-journal=no',
+    '--resolv-conf=off',
+    '--timezone=off',
+    '--console=pipe',
     // Cassandra nodes configure their persistent network interface themselves.
     '--capability=CAP_NET_ADMIN',
   ];

@@ -14,13 +14,17 @@ import { runOnHost } from './command.ts';
  * Cassandra node's settings, which would use half of the instance's memory.
  */
 const CASSANDRA_JAVA_OPTIONS = [
-  ...[`-Xms${SMALL_SIZING.heapMiB}M`, `-Xmx${SMALL_SIZING.heapMiB}M`],
+  `-Xms${SMALL_SIZING.heapMiB}M`,
+  `-Xmx${SMALL_SIZING.heapMiB}M`,
   `-XX:MaxDirectMemorySize=${SMALL_SIZING.directMemoryMiB}M`,
-  ...['-XX:-UseG1GC', '-XX:+UseSerialGC', '-XX:-AlwaysPreTouch'],
+  '-XX:-UseG1GC',
+  '-XX:+UseSerialGC',
+  '-XX:-AlwaysPreTouch',
   ...QUICK_START,
   // Refresh the permissions cache less often. Refreshing is most of an idle Cassandra node's work, and six nodes share
   // two cores.
-  ...['-Dcassandra.config.allow_system_properties=true', '-Dcassandra.settings.permissions_update_interval=8s'],
+  '-Dcassandra.config.allow_system_properties=true',
+  '-Dcassandra.settings.permissions_update_interval=8s',
 ].join(' ');
 
 /** Overrides /proc/meminfo to show the memory of the instance type. */

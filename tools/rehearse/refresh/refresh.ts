@@ -118,8 +118,13 @@ export function createRefreshes(
     if (activeRun !== undefined)
       throw new Error(`An Instance Refresh is already in progress and blocks the execution of this Instance Refresh.`);
     const run: MutableRefresh = {
-      ...{ id: randomUUID(), region, groupName, startedAt: Date.now(), endedAt: undefined },
-      ...{ status: 'InProgress', percentageComplete: 0 },
+      id: randomUUID(),
+      region,
+      groupName,
+      startedAt: Date.now(),
+      endedAt: undefined,
+      status: 'InProgress',
+      percentageComplete: 0,
     };
     runs.unshift(run);
     const group = createGroup(emulator, {

@@ -130,7 +130,11 @@ export function javaArguments(description: CassandraNodeDescription): string {
  * only an allowlist, so this lists everything else, except traces.
  */
 const REPLAY_WITHOUT_PERMISSIONS = [
-  ...['picl', 'picl_claims', 'system', 'system_schema', 'system_distributed'],
+  'picl',
+  'picl_claims',
+  'system',
+  'system_schema',
+  'system_distributed',
   ...['roles', 'role_members', 'network_permissions'].map((table) => `system_auth.${table}`),
 ];
 

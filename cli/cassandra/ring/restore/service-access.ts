@@ -38,8 +38,15 @@ const REPLAY_CONCURRENCY = 16;
  * included because emails contain one-time codes.
  */
 export const CREDENTIAL_TABLES = [
-  ...['sessions', 'account_sessions', 'one_time_tokens', 'newest_tokens'],
-  ...['devices', 'session_devices', 'device_commands', 'mails', 'newest_mails'],
+  'sessions',
+  'account_sessions',
+  'one_time_tokens',
+  'newest_tokens',
+  'devices',
+  'session_devices',
+  'device_commands',
+  'mails',
+  'newest_mails',
 ];
 
 interface RestoreSettings {

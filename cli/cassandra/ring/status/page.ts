@@ -49,7 +49,10 @@ function nodeCells({ node, overview, fault, backupAt }: ReportedNode, now: numbe
     repairs,
   } = overview ?? {};
   return [
-    ...[node.name, node.dataCentre, node.rack, fault === undefined ? 'healthy' : 'UNHEALTHY'],
+    node.name,
+    node.dataCentre,
+    node.rack,
+    fault === undefined ? 'healthy' : 'UNHEALTHY',
     status?.releaseVersion ?? NOT_KNOWN,
     formatIfKnown(startedAt, (at) => duration(now - at)),
     formatIfKnown(used, (percent) => `${percent} %`),

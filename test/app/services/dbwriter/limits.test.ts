@@ -139,8 +139,11 @@ test('a check during a store outage causes no unhandled rejection', async () => 
     throw new StoreUnavailable('gone');
   };
   const limits = createLimits({
-    ...{ store: { changeLimit, accountByEmail: changeLimit }, now: Date.now, hashKey: Buffer.alloc(32, 1) },
-    ...{ enabled: true, lockout: true },
+    store: { changeLimit, accountByEmail: changeLimit },
+    now: Date.now,
+    hashKey: Buffer.alloc(32, 1),
+    enabled: true,
+    lockout: true,
   });
   const unhandled: unknown[] = [];
   const note = (error: unknown) => void unhandled.push(error);

@@ -37,8 +37,12 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
 
   const settle = (email: string, { generation = CREATED_AT, clientState = 'aa' } = {}) =>
     createAssignmentCommands(store, { lookUpAccount: accountOf }).settleUser({
-      ...{ service, email, clientState, newUsers: true },
-      ...{ generation: String(generation), keysChangedAt: String(CREATED_AT) },
+      service,
+      email,
+      clientState,
+      newUsers: true,
+      generation: String(generation),
+      keysChangedAt: String(CREATED_AT),
     });
   const changePassword = () => setPassword(store, ana, { generation: CREATED_AT + 5 });
 

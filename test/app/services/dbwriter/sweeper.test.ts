@@ -39,7 +39,10 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   };
   const start = () =>
     startSweeper({
-      ...{ store, accountOf: createAccountLookup(store, 'accounts.example'), storage: async () => client, node: OWN },
+      store,
+      accountOf: createAccountLookup(store, 'accounts.example'),
+      storage: async () => client,
+      node: OWN,
       now: () => Date.now() + aheadMs,
       log: pino({}, { write: (line: string) => void warnings.push(JSON.parse(line).msg) }),
     });

@@ -76,11 +76,15 @@ test('aggregates the metrics of all instances per minute', async () => {
   await until('the metrics', () => found('ProcessesRestarted').length > 0);
   expect(found('ProcessesRestarted')).toEqual([
     {
-      ...{ MetricName: 'ProcessesRestarted', Timestamp: new Date(NOW), Dimensions: [] },
+      MetricName: 'ProcessesRestarted',
+      Timestamp: new Date(NOW),
+      Dimensions: [],
       StatisticValues: { SampleCount: 2, Sum: 7, Minimum: 3, Maximum: 4 },
     },
     {
-      ...{ MetricName: 'ProcessesRestarted', Timestamp: new Date(NOW + 60_000), Dimensions: [] },
+      MetricName: 'ProcessesRestarted',
+      Timestamp: new Date(NOW + 60_000),
+      Dimensions: [],
       StatisticValues: { SampleCount: 1, Sum: 8, Minimum: 8, Maximum: 8 },
     },
   ]);

@@ -71,8 +71,12 @@ beforeEach(async () => {
   const { app, store } = service;
   const writer = createAssignmentCommands(store);
   registerWebHook(app, {
-    ...{ oauthUrl: url, publicUrl: 'https://token.example.org', issuer: ISSUER_URL },
-    ...{ audience: 'our-client-id', usersHost: ISSUER, writer },
+    oauthUrl: url,
+    publicUrl: 'https://token.example.org',
+    issuer: ISSUER_URL,
+    audience: 'our-client-id',
+    usersHost: ISSUER,
+    writer,
   });
 });
 afterEach(() => service.close());

@@ -22,8 +22,14 @@ beforeEach(async () => {
   limit.noteAdmitted({ email: `${UID}@a`, clientState: KNOWN_KEY });
   for (let key = 0; key <= 10_000; key += 1) limit.noteAdmitted({ email: 'changes-keys@a', clientState: `key ${key}` });
   const authenticate = createOAuthAuthenticator({
-    ...{ url, issuer: url, keys: createPublishedKeys(url).getKey, acceptsOpaqueTokens: true, limit },
-    ...{ usersHost: 'a', agent: getGlobalDispatcher(), now: Date.now },
+    url,
+    issuer: url,
+    keys: createPublishedKeys(url).getKey,
+    acceptsOpaqueTokens: true,
+    limit,
+    usersHost: 'a',
+    agent: getGlobalDispatcher(),
+    now: Date.now,
   });
   verify = (token, clientState = 'ef') =>
     authenticate(token, { keysChangedAt: 1n, clientState }).then(

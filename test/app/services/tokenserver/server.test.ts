@@ -239,7 +239,10 @@ describe('a known user', () => {
     'fxa-keysChangedAt': keysChangedAt,
   });
   const badState = (why: string) => [
-    ...[401, 'invalid-client-state', 'header', 'X-Client-State'],
+    401,
+    'invalid-client-state',
+    'header',
+    'X-Client-State',
     `Unacceptable client-state value ${why}`,
   ];
   beforeEach(async () => {
@@ -340,7 +343,9 @@ describe('operators may', () => {
     await restart({ conditionsUrl: 'https://example.org/conditions' });
     const { status, body } = await service.ask(signed());
     expect([status, body['urls'], body['condition_urls']]).toEqual([
-      ...[403, { tos: 'https://example.org/conditions' }, { tos: 'https://example.org/conditions' }],
+      403,
+      { tos: 'https://example.org/conditions' },
+      { tos: 'https://example.org/conditions' },
     ]);
     expect((await service.ask({ ...signed(), 'x-conditions-accepted': '1' })).status).toBe(200);
   });

@@ -23,13 +23,15 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => void mailServer.listen(0, '127.0.0.1', resolve));
   box = await startBox({
     parameters: [
-      ...['--production', '--public-url', 'https://accounts.example', '--processes', String(PROCESSES)],
-      ...[
-        '--smtp',
-        `127.0.0.1:${(mailServer.server.address() as AddressInfo).port}`,
-        '--sender',
-        'no-reply@accounts.example',
-      ],
+      '--production',
+      '--public-url',
+      'https://accounts.example',
+      '--processes',
+      String(PROCESSES),
+      '--smtp',
+      `127.0.0.1:${(mailServer.server.address() as AddressInfo).port}`,
+      '--sender',
+      'no-reply@accounts.example',
     ],
   });
   // The box reports ready after its first worker, so wait for the rest.

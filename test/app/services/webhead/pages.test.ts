@@ -12,16 +12,18 @@ beforeAll(async () => {
 afterAll(() => accounts.close());
 
 test.each([
-  ...['/', '/?context=oauth_webchannel_v1&action=email', '/authorization?client_id=1', '/oauth', '/oauth/force_auth'],
-  ...[
-    '/signin',
-    '/settings',
-    '/settings/clients',
-    '/connect_another_device',
-    '/pair',
-    '/pages/',
-    '/pages/reset_password',
-  ],
+  '/',
+  '/?context=oauth_webchannel_v1&action=email',
+  '/authorization?client_id=1',
+  '/oauth',
+  '/oauth/force_auth',
+  '/signin',
+  '/settings',
+  '/settings/clients',
+  '/connect_another_device',
+  '/pair',
+  '/pages/',
+  '/pages/reset_password',
 ])('%s is a page that forbids framing, cross-origin resources and referrers', async (url) => {
   const { statusCode, headers, body } = await accounts.app.inject({ url, headers: BROWSER });
   expect([statusCode, headers['content-type']]).toEqual([200, 'text/html; charset=utf-8']);

@@ -215,7 +215,10 @@ describe('a node', () => {
       const ofNode = [{ Name: 'tag:picl-idp:ring-node', Values: ['ring-1'] }];
       const { Volumes: volumes = [] } = await ec2.send(new DescribeVolumesCommand({ Filters: ofNode }));
       const found = volumes.map(({ VolumeId, Size, AvailabilityZone: zone, Encrypted, Tags: own = [] }) => ({
-        ...{ isLost: VolumeId === lost, Size, zone, Encrypted },
+        isLost: VolumeId === lost,
+        Size,
+        zone,
+        Encrypted,
         tags: Object.fromEntries(own.map(({ Key, Value }) => [Key, Value])),
       }));
       expect(found).toHaveLength(2);
@@ -224,7 +227,10 @@ describe('a node', () => {
         expect.objectContaining({ isLost: true, tags: { ...others, 'picl-idp:former-volume': tag } }),
       );
       expect(found).toContainEqual({
-        ...{ isLost: false, Size: 200, zone: AvailabilityZone, Encrypted: true },
+        isLost: false,
+        Size: 200,
+        zone: AvailabilityZone,
+        Encrypted: true,
         tags: { ...tags, Name: 'test ring-1' },
       });
       expect((await hosts.describeInstance(nodeOf('ring-1'))).id).not.toBe(InstanceId);

@@ -111,9 +111,15 @@ test("adds a new region's replicas one at a time, with a repair after each", asy
   await addNodes(context);
   const filled = ['ring-1 is filled', 'ring-2 is filled', 'ring-3 is filled'];
   expect(did.slice(0, -4)).toEqual([
-    ...['ring-1 joins by rebuild', 'ring-2 joins by rebuild', 'ring-3 joins by rebuild'],
-    ...['claims in {west:1,middle:1,east:1}', ...filled, 'claims in {west:1,middle:1,east:2}', ...filled],
-    ...['claims in {west:1,middle:1,east:3}', ...filled],
+    'ring-1 joins by rebuild',
+    'ring-2 joins by rebuild',
+    'ring-3 joins by rebuild',
+    'claims in {west:1,middle:1,east:1}',
+    ...filled,
+    'claims in {west:1,middle:1,east:2}',
+    ...filled,
+    'claims in {west:1,middle:1,east:3}',
+    ...filled,
   ]);
 });
 

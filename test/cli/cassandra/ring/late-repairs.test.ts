@@ -8,7 +8,8 @@ import { PLAN } from './simulated-ring.ts';
 test('doctor names only the nodes whose repair is overdue', async () => {
   const find = (days: number) =>
     checkRepairs({
-      ...{ cliArguments: 'prod', plan: PLAN },
+      cliArguments: 'prod',
+      plan: PLAN,
       openHosts: () =>
         stubNodeHosts({
           overview: async ({ name }) => ({

@@ -7,7 +7,10 @@ import { type RepairProgress, repairCluster } from '../../../../cli/cassandra/ri
 import { stubNodeHosts } from '../../../support/cli/stub-node-hosts.ts';
 
 const NODES = ['ring-1', 'ring-2'].map((name, index) => ({
-  ...{ name, dataCentre: 'us-east-1', rack: `use1-az${index + 1}`, address: `198.18.1.${index + 1}` },
+  name,
+  dataCentre: 'us-east-1',
+  rack: `use1-az${index + 1}`,
+  address: `198.18.1.${index + 1}`,
   cqlPort: 9042,
   seed: true,
 }));
@@ -87,8 +90,12 @@ const BY_HAND = { repairPaxos: 'true', paxosOnly: 'false', primaryRange: 'true' 
 test("repairs each node's primary ranges by keyspace, claims first", async () => {
   const { asked, noted } = await repairing({});
   expect(asked).toEqual([
-    ...['ring-1 picl_claims primary', 'ring-1 picl primary', 'ring-1 system_auth primary'],
-    ...['ring-2 picl_claims primary', 'ring-2 picl primary', 'ring-2 system_auth primary'],
+    'ring-1 picl_claims primary',
+    'ring-1 picl primary',
+    'ring-1 system_auth primary',
+    'ring-2 picl_claims primary',
+    'ring-2 picl primary',
+    'ring-2 system_auth primary',
   ]);
   expect(noted).toEqual(['ring-1', 'ring-2']);
 });

@@ -6,8 +6,12 @@ import type { NodeStatus } from '../../../../app/cassandra/node/health/status.ts
 import { stubNodeHosts } from '../../../support/cli/stub-node-hosts.ts';
 
 const place = (number: number, dataCentre: string, rack: string): PlannedNode => ({
-  ...{ name: `ring-${number}`, dataCentre, rack, address: `10.0.0.${number}` },
-  ...{ cqlPort: 9042, seed: true },
+  name: `ring-${number}`,
+  dataCentre,
+  rack,
+  address: `10.0.0.${number}`,
+  cqlPort: 9042,
+  seed: true,
 });
 
 /** Two serving regions and a witness. One rack has two nodes. */
@@ -19,8 +23,11 @@ export const PLAN: ClusterPlan = {
     { name: 'middle', holds: 'claims', replicationFactor: 1 },
   ],
   nodes: [
-    ...[place(1, 'east', 'a'), place(2, 'east', 'b'), place(3, 'east', 'a')],
-    ...[place(4, 'west', 'a'), place(5, 'middle', 'a')],
+    place(1, 'east', 'a'),
+    place(2, 'east', 'b'),
+    place(3, 'east', 'a'),
+    place(4, 'west', 'a'),
+    place(5, 'middle', 'a'),
   ],
 };
 
@@ -66,19 +73,33 @@ export function simulateCluster() {
     if (!isUp(node)) throw new Error('Cassandra does not answer');
     const live = PLAN.nodes.filter(isUp).map(({ address }) => address);
     return {
-      ...{ name: node.name, hostId: `host of ${node.name}`, operationMode: 'NORMAL', live, unreachable: [] },
-      ...{ awayMs: {}, joining: [], members: [], keyspaces: [], schemaVersions: {} },
-      ...{ nativeTransport: true, releaseVersion: '5.0.9' },
+      name: node.name,
+      hostId: `host of ${node.name}`,
+      operationMode: 'NORMAL',
+      live,
+      unreachable: [],
+      awayMs: {},
+      joining: [],
+      members: [],
+      keyspaces: [],
+      schemaVersions: {},
+      nativeTransport: true,
+      releaseVersion: '5.0.9',
     };
   };
   const overviewOf = async (node: PlannedNode): Promise<NodeOverview> => {
     const { startedAt, waitsForRestart } = stateOf(node);
     const missing = PLAN.nodes.filter((other) => stateOf(other).missesUntil > now);
     return {
-      ...{ status: await statusOf(node), startedAt, waitsForRestart, unknown: {} },
+      status: await statusOf(node),
+      startedAt,
+      waitsForRestart,
+      unknown: {},
       hintFiles: Object.fromEntries(missing.map(({ name }) => [`host of ${name}`, 1])),
       storedHintBytes: missing.length,
-      ...{ hintsNotKept: {}, volumeUsedPercent: 10, certificateDays: 700 },
+      hintsNotKept: {},
+      volumeUsedPercent: 10,
+      certificateDays: 700,
       repairs: { rows: '1970-01-03T00:00:00.000Z', decisions: '1970-01-03T00:00:00.000Z', days: 0 },
     };
   };

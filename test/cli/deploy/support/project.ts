@@ -78,7 +78,10 @@ export async function openProject(environment: Environment) {
       const calls = account.calls.filter((call) => !earlierCalls.has(call));
       return {
         result: { code, outcome, cause },
-        ...{ summary, notes, filesToCommit, commands },
+        summary,
+        notes,
+        filesToCommit,
+        commands,
         plan: events.find(({ event }) => event === 'plan'),
         lines: events.filter(({ event }) => event === 'log').map(({ line }): string => line),
         steps: events.filter(({ state }) => state === 'started').map(({ title }): string => title),
@@ -117,7 +120,15 @@ export async function openProject(environment: Environment) {
     return ['--assembly', name];
   };
   return {
-    ...{ root, env, account, instances, edit, commit, start, assembly, templateOf },
+    root,
+    env,
+    account,
+    instances,
+    edit,
+    commit,
+    start,
+    assembly,
+    templateOf,
     deploy: (...parameters: Parameters<typeof start>) => start(...parameters).finished,
     close: () => account.close().finally(folder.remove),
   };

@@ -78,8 +78,10 @@ const aws = await startAwsEndpoints(
     machines: { running: [machine], run: (_, command) => runInNamespace(machine.name, command) },
     balancers: { health: () => [] },
     deployment: {
-      ...{ stacks: [], delete: async () => undefined },
-      ...{ cancelUpdate: async () => undefined, continueRollback: async () => undefined },
+      stacks: [],
+      delete: async () => undefined,
+      cancelUpdate: async () => undefined,
+      continueRollback: async () => undefined,
     },
   },
 );
@@ -92,8 +94,11 @@ const calls = aws.calls.map(({ operation, caller, status }) => `${caller} ${oper
 const [awsCommand = ''] = process.argv.slice(2);
 const operator = {
   ...process.env,
-  ...{ AWS_ENDPOINT_URL: aws.url, AWS_DEFAULT_REGION: REGION, AWS_EC2_METADATA_DISABLED: 'true' },
-  ...{ AWS_ACCESS_KEY_ID: 'operator', AWS_SECRET_ACCESS_KEY: 'operator' },
+  AWS_ENDPOINT_URL: aws.url,
+  AWS_DEFAULT_REGION: REGION,
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_ACCESS_KEY_ID: 'operator',
+  AWS_SECRET_ACCESS_KEY: 'operator',
   PATH: `${process.cwd()}/tools/rehearse/session:${awsCommand}/bin:${process.env['PATH']}`,
 };
 const session = `aws ssm start-session --target ${machine.instanceId}`;

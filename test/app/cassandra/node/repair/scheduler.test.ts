@@ -59,7 +59,9 @@ function node({ now = MIDNIGHT }: { now?: number } = {}) {
     },
   } as unknown as ManagementClient;
   const keep = createRepairScheduler({
-    ...{ management, dataFolder: folder, log: SILENT },
+    management,
+    dataFolder: folder,
+    log: SILENT,
     address: '198.18.1.2',
     now: () => cassandra.now,
   });
