@@ -300,7 +300,7 @@ export function describeAssignments(
       expect(await store.unassignUser(users[0] ?? newUser())).toBe('unassigned');
       expect(await store.unassignUser(newUser())).toBe('unknown-user');
       let unassigned: number = 0;
-      let after: string | undefined = undefined;
+      let after: string | undefined;
       do {
         const part = await store.unassignNode(SERVICE, { node, after, usersMax: 2 });
         unassigned += part.unassigned;

@@ -46,7 +46,8 @@ describe('the command in a clone with the samples dev and prod', () => {
     const zoneId = 'Z0123456789ABCDEFGHIJ';
     await moto.call({ service: 'route53', region: 'us-east-1', operation: 'CreateHostedZone', parameters, zoneId });
     checkout(root);
-    for (const path of ['biome.json', '.gitignore', 'docs']) cpSync(path, join(root, path), { recursive: true });
+    for (const path of ['biome.json', 'biome.grit', '.gitignore', 'docs'])
+      cpSync(path, join(root, path), { recursive: true });
     mkdirSync(join(root, 'test/stacks'), { recursive: true });
     copyFixtureRegions(root, ['dev', 'prod']);
     rmSync(join(root, 'regions/prod-environment.ts'), { force: true });
