@@ -94,13 +94,10 @@ async function destroySession(
   }
   const target = await store.sessionWithAccount(storedId, request);
   if (target === undefined || target.token.uid !== account.uid) return { outcome: 'invalid-token' };
-  if (target.token.deadAt !== null) {
-    // The target is already revoked, but credentials that were issued from it may still be valid. Revoke those.
-    await signOutTarget(context, { token, account }, target.token);
-    return { outcome: 'invalid-token' };
-  }
+  const wasRevoked = target.token.deadAt !== null;
+  // Sign out even a revoked session, because credentials that were issued from it may still be valid.
   await signOutTarget(context, { token, account }, target.token);
-  return { outcome: 'destroyed' };
+  return { outcome: wasRevoked ? 'invalid-token' : 'destroyed' };
 }
 
 async function fetchKeys(
