@@ -19,10 +19,9 @@ const guest = guestOf(() => rehearsal, 'ring-1');
 beforeAll(
   async () => {
     root = projectWith('single');
-    rehearsal = await startRehearsal('single', ['--vm'], root, /picl-idp cluster init/);
+    rehearsal = await startRehearsal('single', ['--vm'], root, /\$ npx picl-idp deploy/);
     await eventually(() => guest.run('true'), BOOT);
-    // The deploy has launched the instance, and would now poll it until Cassandra is up. This runs in the sandbox.
-    await rehearsal.exec('operator', 'pkill', '--full', 'picl-idp.cjs cluster init');
+    await stopDeploy();
     await finishBoot();
   },
   START_TIMEOUT_MS + 2 * BOOT.timeoutMs,
@@ -31,6 +30,17 @@ afterAll(async () => {
   await rehearsal?.stop();
   rmSync(root, { recursive: true, force: true });
 }, START_TIMEOUT_MS);
+
+/**
+ * Stops the deploy once it has reached `cluster init`, which would poll the instance until Cassandra is up. The commands
+ * see only the processes of the rehearsal's sandbox.
+ */
+async function stopDeploy(): Promise<void> {
+  const expectProcess = async (program: 'pgrep' | 'pkill', command: string) =>
+    expect(await rehearsal.exec('operator', program, '--full', `picl-idp.cjs ${command}`)).toMatchObject({ code: 0 });
+  await eventually(() => expectProcess('pgrep', 'cluster init'), BOOT);
+  await expectProcess('pkill', 'deploy');
+}
 
 async function finishBoot(): Promise<void> {
   await eventually(
