@@ -55,8 +55,9 @@ async function destroy(environment: string, { assembly, yes, dryRun, unlock }: O
   // The lock is in the primary region.
   const { region } = sources.find(({ layer }) => layer === 'secrets') ?? accountAndRegionOf(sources);
   await using cleanup = new AsyncDisposableStack();
-  const lock = cleanup.adopt(await acquireLock(environment, region, unlock), (held) => held.release());
-  releaseOnSignals(lock);
+  const lockRequest = acquireLock(environment, region, unlock);
+  releaseOnSignals(lockRequest);
+  const lock = cleanup.adopt(await lockRequest, (held) => held.release());
   const deployed = await readDeployed(environment, sources);
   requireUnprotected(deployed);
   printPlan(environment, sources, deployed);
@@ -106,11 +107,12 @@ function requireUnprotected(stacks: readonly AssembledStack[]): void {
   if (blocker !== undefined) throw new DeployRefused(blocker);
 }
 
-function releaseOnSignals(lock: Lock): void {
+/** Takes the request instead of the lock, because a signal can arrive while the lock is being written. */
+function releaseOnSignals(lockRequest: Promise<Lock>): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.once(signal, () => {
       console.error(`destroy: stopped by ${signal}. Deletions go on in AWS, so run this again to finish`);
-      void lock.release().finally(() => process.exit(EXIT_FAILURE));
+      void lockRequest.then((lock) => lock.release()).finally(() => process.exit(EXIT_FAILURE));
     });
 }
 

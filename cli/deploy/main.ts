@@ -52,7 +52,9 @@ export async function runDeployCommand(
   const reporter = createReporter(name, options.json, console);
   const services = { ...SERVICES, ...overrides };
   const workFolder = mkdtempSync(join(tmpdir(), 'picl-idp-deploy-'));
-  let lock: Lock | undefined;
+  let lockRequest: Promise<Lock> | undefined;
+  // Waits for the request, because a signal can arrive while the lock is being written.
+  const heldLock = async () => lockRequest?.catch(() => undefined);
   let interruption: Error | undefined;
   const interrupted = Promise.withResolvers<never>();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
@@ -63,6 +65,7 @@ export async function runDeployCommand(
   // After a signal, `run` continues in the background until the process exits. This stops it before its next change.
   const assertLockHeld = async () => {
     if (interruption !== undefined) throw interruption;
+    const lock = await heldLock();
     await lock?.assertHeld();
   };
   const run = async (): Promise<Outcome> => {
@@ -74,13 +77,15 @@ export async function runDeployCommand(
       // Later steps reach a clustered environment's databases and dbwriters through SSM tunnels.
       const isClustered = 'twoRegions' in environment.shape;
       if (isClustered) services.requireTunnels();
-      lock = await acquireLock(name, region, options.unlock === true);
+      lockRequest = acquireLock(name, region, options.unlock === true);
+      await lockRequest;
     }
     return deployOrRollBack({ environment, options, services, reporter, workFolder, assertLockHeld });
   };
-  const outcome = await Promise.race([run(), interrupted.promise]).catch((error: unknown) =>
-    outcomeOfError(error, { hasLock: lock !== undefined }),
+  const outcome = await Promise.race([run(), interrupted.promise]).catch(async (error: unknown) =>
+    outcomeOfError(error, { hasLock: (await heldLock()) !== undefined }),
   );
+  const lock = await heldLock();
   await lock?.release().catch((error: unknown) => reporter.log(`the next deploy needs --unlock: ${explain(error)}`));
   rmSync(workFolder, { recursive: true, force: true });
   reporter.result({ ...outcome, filesToCommit: uncommittedBakeFiles() });

@@ -1,6 +1,8 @@
 /** Tests that `deploy` and `destroy` act on what is in the account, with a box that `init` wrote. The tests run in order. */
 
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
@@ -147,6 +149,25 @@ test("destroy spares another app's stack of the same name", async () => {
   expect(await destroy()).toEqual(refusal(/dev-us-east-1-box belongs to another app/));
   stack().assembled = assembled;
   expect(stack().status).toBe('UPDATE_COMPLETE');
+});
+
+test.each(['deploy', 'destroy'])('%s releases the lock if it is interrupted while it takes it', async (command) => {
+  const { operations, call } = project.account;
+  const child = spawn(process.execPath, ['bin/picl-idp.cjs', command, 'dev'], {
+    cwd: project.root,
+    env: project.env,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  operations['ssm:PutParameter'] = async ({ parameters }) => {
+    delete operations['ssm:PutParameter'];
+    await call('us-east-1', 'ssm:PutParameter', parameters);
+    child.kill('SIGTERM');
+    await sleep(500);
+    return { Version: 1 };
+  };
+  expect(await once(child, 'exit')).toEqual([1, null]);
+  expect(project.account.calls.at(-1)).toMatchObject({ operation: 'DeleteParameter' });
+  await expect(call('us-east-1', 'ssm:GetParameter', LOCK)).rejects.toThrow('not found');
 });
 
 test('destroy respects the lock, needs no assembly, and leaves neither a stack nor the lock', async () => {
