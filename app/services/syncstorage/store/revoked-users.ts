@@ -13,7 +13,7 @@ const REVOCATION_RETENTION = toSyncTime(REVOCATION_RETENTION_MS);
 export interface RevokedUsers {
   /** When the uid was last revoked, in hundredths of a second since the epoch, or 0. */
   revokedAt(uid: number): number;
-  /** Revokes the uids and expires their open batches. */
+  /** Revokes the uids and expires their uncommitted batches. */
   add(uids: readonly number[]): void;
   /** Tokens with an earlier `valid_at` are revoked. In ms since the epoch, or 0. */
   revokedBefore(uid: number): number;
@@ -28,7 +28,9 @@ export function createRevokedUsers(database: DatabaseSync, now: () => number): R
     'INSERT INTO revokedUsers VALUES (?1, ?2) ON CONFLICT (uid) DO UPDATE SET revokedAt = max(revokedAt, ?2)',
   );
   const prune = database.prepare('DELETE FROM revokedUsers WHERE revokedAt < ?');
-  const expireBatches = database.prepare("UPDATE batches SET startedAt = 0 WHERE uid = ? AND state = 'open'");
+  const expireBatches = database.prepare(
+    "UPDATE batches SET startedAt = 0 WHERE uid = ? AND state IN ('open', 'filling')",
+  );
   const raiseTime = database.prepare(
     'INSERT INTO revokedTokens VALUES (?1, ?2) ON CONFLICT (uid) DO UPDATE SET revokedBefore = max(revokedBefore, ?2)',
   );

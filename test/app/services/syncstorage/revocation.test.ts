@@ -5,8 +5,10 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { prepareRestoredRecords } from '../../../../app/cli/backup/records.ts';
 import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
+import { createBatches } from '../../../../app/services/syncstorage/store/batches.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createRevokedUsers } from '../../../../app/services/syncstorage/store/revoked-users.ts';
+import { STEP_BYTES } from '../../../../app/services/syncstorage/store/steps.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, START, type StorageService, tokenOf } from './support/storage-service.ts';
 
@@ -68,6 +70,26 @@ test.each(['cleaning up a deleted collection', 'filling its batch'])(
     expect(service.database.prepare('SELECT name FROM collections').all()).toEqual([]);
   },
 );
+
+test('a revocation frees a batch that a large upload is still filling', () => {
+  const changes = ['a', 'b'].map((id) => ({
+    id,
+    payload: 'x'.repeat(STEP_BYTES),
+    sortindex: undefined,
+    ttl: undefined,
+  }));
+  const batches = createBatches(service.database, () => service.clock.ms / 10);
+  const batch = batches.start({ uid: 7, collection: 'forms' });
+  batches.add(batch, changes).next();
+  // Replacing large records takes a step for each.
+  batches.add(batch, changes).next();
+  expect(service.database.prepare('SELECT state FROM batches').all()).toEqual([{ state: 'filling' }]);
+
+  revokedUsers().add([7]);
+  while (service.clean());
+
+  expect(service.database.prepare('SELECT id FROM batchRecords').all()).toEqual([]);
+});
 
 test('a revocation frees the open batches of its uid, and is forgotten once no token can be left', async () => {
   for (const uid of [7, 8])
