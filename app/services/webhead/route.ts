@@ -321,8 +321,7 @@ function inputError(issues: readonly z.core.$ZodIssue[], value: unknown, source:
 /** Names the fields that a strict object schema does not know, for example `publicKey.foo`. */
 function unknownFieldNames(issue: z.core.$ZodIssue): string[] {
   if (issue.code !== 'unrecognized_keys') return [];
-  const parent = issue.path.join('');
-  return issue.keys.map((key) => `${parent}.${key}`);
+  return issue.keys.map((key) => [...issue.path, key].join('.'));
 }
 
 function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {

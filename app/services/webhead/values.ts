@@ -118,11 +118,13 @@ export const deviceFields = (allowHttpPush: boolean) => ({
   ),
 });
 
-/** Whether the public key and auth key are both set or both empty. A legacy public key needs no auth key. */
-export function arePushKeysPaired(device: {
+/** Names the push key that is missing, if only the other one is set. A legacy public key needs no auth key. */
+export function missingPushKey(device: {
   pushPublicKey?: string | undefined;
   pushAuthKey?: string | undefined;
-}): boolean {
+}): 'pushPublicKey' | 'pushAuthKey' | undefined {
   const { pushPublicKey: publicKey = '', pushAuthKey: authKey = '' } = device;
-  return publicKey === '' ? authKey === '' : OLD_PUSH_KEY.test(publicKey) || authKey !== '';
+  if (publicKey === '' && authKey !== '') return 'pushPublicKey';
+  if (publicKey !== '' && authKey === '' && !OLD_PUSH_KEY.test(publicKey)) return 'pushAuthKey';
+  return undefined;
 }

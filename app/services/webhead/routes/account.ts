@@ -14,13 +14,13 @@ import { hashNewPassword, PASSWORD_ERRORS, withPassword } from '../passwords.ts'
 import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import {
-  arePushKeysPaired,
   deviceFields,
   emailAddress,
   hex,
   KEY_STRETCHING_V2_FIELDS,
   keysQuery,
   mailFields,
+  missingPushKey,
   reason,
   service as serviceName,
   unsupported,
@@ -155,7 +155,8 @@ function backDatedSession(sessionCreatedAt: number | undefined, now: number): { 
 
 function deviceCommandInput(device: DeviceInput | undefined): { device?: DeviceDescription } {
   if (device === undefined) return {};
-  if (!arePushKeysPaired(device)) throw missingParameter('pushAuthKey');
+  const missingKey = missingPushKey(device);
+  if (missingKey !== undefined) throw missingParameter(missingKey);
   return { device: toDeviceDescription(device) };
 }
 

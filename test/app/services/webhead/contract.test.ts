@@ -233,6 +233,10 @@ describe('devices', () => {
       errno: 108,
       param: 'pushAuthKey',
     });
+    expect((await put(token, { name: 'x', type: 'y', pushAuthKey: 'BASE64url_-' })).body).toMatchObject({
+      errno: 108,
+      param: 'pushPublicKey',
+    });
     expect((await put(token, { name: 'x', type: 'y', pushCallback: 'ftp://a/' })).body).toMatchObject({ errno: 107 });
     const { id, createdAt } = (await put(token, { name: 'x', type: 'y' })).body;
     expect(createdAt).toBe(accounts.fixture.clock.now);
@@ -274,6 +278,11 @@ describe('devices', () => {
       errno: 107,
     });
     expect((await notify({ to: ['zz'], payload })).body).toMatchObject({ errno: 107 });
+    const withUnknownField = { ...payload, data: { ...payload.data, color: 'red' } };
+    expect((await notify({ to: 'all', payload: withUnknownField })).body).toMatchObject({
+      errno: 107,
+      validation: { keys: ['payload.data.color'] },
+    });
   });
 });
 
