@@ -174,7 +174,8 @@ function checkCassandra(value: BoxConfig, report: ReportIssue): void {
     if (jars !== undefined) report('BOX_CASSANDRA_JARS', 'only with the cassandra store');
     return;
   }
-  if (value.BOX_PRODUCTION) report('BOX_STORE', 'sqlite in production: single-node Cassandra is for evaluation only');
+  if (value.BOX_PRODUCTION)
+    report('BOX_STORE', 'sqlite or mysql in production: single-node Cassandra is for evaluation only');
   if (jars === undefined)
     report('BOX_CASSANDRA_JARS', 'is missing; the cassandra store needs it, and npm start sets it');
   for (const name of ['BOX_DATA_FOLDER', 'BOX_CASSANDRA_JARS'] as const) {

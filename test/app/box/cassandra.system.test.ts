@@ -21,7 +21,7 @@ describe('npm start -- --store cassandra', () => {
     async () => {
       const { code, out, err } = await runStart(['--production', '--store', 'cassandra', '--cassandra-jars', '/jars']);
       expect([code, out]).toEqual([64, '']);
-      expect(err).toContain('--store: got "cassandra", allowed: sqlite in production');
+      expect(err).toContain('--store: got "cassandra", allowed: sqlite or mysql in production');
     },
     TEST_TIMEOUT_MS,
   );

@@ -392,7 +392,7 @@ test.each([
   ],
   [
     [...PRODUCTION, '--ses', 'us-east-1', '--store', 'cassandra', '--cassandra-jars', '/jars'],
-    '--store: got "cassandra", allowed: sqlite in production: single-node Cassandra is for evaluation only',
+    '--store: got "cassandra", allowed: sqlite or mysql in production: single-node Cassandra is for evaluation only',
   ],
 ])('rejects %j', (parameters, message) => {
   expect(optionErrors(...parameters)).toEqual([message]);
