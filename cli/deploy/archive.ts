@@ -52,6 +52,11 @@ export function fingerprintOf(stacks: readonly AssembledStack[]): string {
   return hashOf(releaseStacks.map((stack) => hashOf(asReturnedByAws(stack).template)).sort());
 }
 
+/** Whether two sets of stacks have the same fingerprint. */
+export function haveSameRelease(left: readonly AssembledStack[], right: readonly AssembledStack[]): boolean {
+  return fingerprintOf(left) === fingerprintOf(right);
+}
+
 interface ArchiveOptions {
   /** The releases that may match the deployed one, in order of preference. */
   readonly knownReleases: readonly (Archive | undefined)[];
@@ -67,7 +72,7 @@ export function archiveOfDeployed(
   stacks: readonly AssembledStack[],
   { knownReleases, schemasInUse }: ArchiveOptions,
 ): Archive {
-  const same = knownReleases.find((archive) => archive && fingerprintOf(archive.stacks) === fingerprintOf(stacks));
+  const same = knownReleases.find((archive) => archive && haveSameRelease(archive.stacks, stacks));
   if (same !== undefined) return { ...same, stacks };
   // The CDK CLI has changed the settings since, from sources that were not recorded.
   const known = knownReleases.find((archive) => archive && haveSameImages(archive.stacks, stacks));
@@ -88,7 +93,7 @@ export function deployedVersion(
   // An unfinished deploy has replaced it at least in part.
   if (rollout?.sources !== undefined && rollout.rollbackCause === undefined) return rollout.sources;
   if (isReplacingRelease(rollout)) return rollout.from;
-  return current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed) ? current : {};
+  return current !== undefined && haveSameRelease(current.stacks, deployed) ? current : {};
 }
 
 /** The lowest schema version that the stacks' release can have, judging by its images. */

@@ -23,7 +23,7 @@ import {
   readAccountState,
   recordedSchema,
 } from './account-state.ts';
-import { deployedVersion, fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
+import { deployedVersion, fingerprintOf, haveSameRelease, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, listMessage, type Outcome } from './context.ts';
 import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
@@ -50,7 +50,7 @@ const REQUESTED = 'an operator ran --rollback';
 export async function planAndRollBack(context: Context, state: AccountState): Promise<Outcome> {
   const { deployed, record } = state;
   const { rollout, current, rejected } = record.value;
-  const isCurrent = current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed);
+  const isCurrent = current !== undefined && haveSameRelease(current.stacks, deployed);
   // A finished rollback sets `rejected`, and the next deploy clears it.
   const isAlreadyRolledBack = rejected !== undefined && isCurrent && !isReplacingRelease(rollout);
   // Repeating a rollback must not go back another release.
@@ -164,7 +164,7 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   }
   // After a failed rollback, CloudFormation shows the old template although the resources do not match it.
   for (const stack of deployed) if (RELEASE_LAYERS.includes(stack.layer)) await makeDeployable(context, stack);
-  const isPreviousRestored = previous && fingerprintOf(previous.stacks) === fingerprintOf(rollbackTarget.stacks);
+  const isPreviousRestored = previous && haveSameRelease(previous.stacks, rollbackTarget.stacks);
   await record.update({
     current: { ...rollbackTarget, stacks: withRestoredStacks(deployed, stacks) },
     previous: isPreviousRestored ? undefined : previous,

@@ -8,7 +8,7 @@ import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
 import { runCli } from '../project/child.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodeIn } from '../topology/stores.ts';
-import { fingerprintOf } from './archive.ts';
+import { fingerprintOf, haveSameRelease } from './archive.ts';
 import { BadRelease, type Context, listMessage, type Outcome } from './context.ts';
 import { isDeployed } from './deployed-stacks.ts';
 import { findStacks } from './environment-stacks.ts';
@@ -168,7 +168,7 @@ async function findBaseline(context: Context, survey: Survey, region: string): P
 function runsRelease(region: string, deployed: readonly AssembledStack[], release: Archive | undefined): boolean {
   if (release === undefined) return false;
   const isInRegion = (stack: AssembledStack) => stack.region === region;
-  return fingerprintOf(release.stacks.filter(isInRegion)) === fingerprintOf(deployed.filter(isInRegion));
+  return haveSameRelease(release.stacks.filter(isInRegion), deployed.filter(isInRegion));
 }
 
 /** @param isHealthy if false, the next run repeats the smoke tests instead of reporting that all is done. */

@@ -6,7 +6,7 @@ import type { PlanInput } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { type AccountState, type ObservedSchema, observeSchema, recordedSchema } from './account-state.ts';
-import { fingerprintOf, inferSchemaVersion } from './archive.ts';
+import { haveSameRelease, inferSchemaVersion } from './archive.ts';
 import { type Context, DeployRefused } from './context.ts';
 import { haveSameImages } from './record.ts';
 import { isMigrated, pendingMigrations, type SchemaState } from './schema.ts';
@@ -47,8 +47,7 @@ export async function surveyStore(
   // If the store that the services use still awaits `cluster init`, the first deploy was interrupted.
   const isInitPending = newStores.some((store) => store === recorded.store);
   if (isInitPending) {
-    const isSameRelease = fingerprintOf(deployed) === fingerprintOf(existingStacks);
-    if (isSameRelease) return firstDeploy;
+    if (haveSameRelease(deployed, existingStacks)) return firstDeploy;
     // The operator may have run `cluster init` by hand. The environment can then have users, so a different release
     // must be rolled out region by region.
     const observed = await observeStore(context, deployed, recorded);

@@ -14,7 +14,7 @@ import { refusalsIn } from '../review/refused.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { deployPolicyFile } from '../topology/stores.ts';
 import type { AccountState } from './account-state.ts';
-import { archiveOfDeployed, fingerprintOf } from './archive.ts';
+import { archiveOfDeployed, haveSameRelease } from './archive.ts';
 import type { Context } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
 import { requireTags } from './environment-stacks.ts';
@@ -104,7 +104,7 @@ async function buildPlanInput(
   // Replicas of secrets count only if they may be new, because an old replication problem must not block a release.
   const checkReplicas = hasUnfinishedRollout || changed.some(({ layer }) => layer === 'secrets');
   // A release that is missing from the record, for example after a plain `cdk deploy`, has had no smoke test.
-  const runsUnrecordedRelease = fingerprintOf(current?.stacks ?? []) !== fingerprintOf(deployed);
+  const runsUnrecordedRelease = !haveSameRelease(current?.stacks ?? [], deployed);
   // On a first deploy, the OpenSearch domain may be new and empty, whatever the record says.
   const appliedLogSetup = isFirstDeploy ? undefined : logSetup;
 
@@ -142,7 +142,7 @@ function findRollbackTarget(
   const { current, previous, rollout } = record.value;
   // An unfinished rollout keeps its target, because the deployed stacks may be a mix of two releases by now.
   if (isReplacingRelease(rollout)) return rollout.from;
-  const replacesRelease = !store.isFirstDeploy && fingerprintOf(deployed) !== fingerprintOf(sources.stacks);
+  const replacesRelease = !store.isFirstDeploy && !haveSameRelease(deployed, sources.stacks);
   if (!replacesRelease) return undefined;
   const releaseOfSources: Archive = { schema: sources.schema, stacks: sources.stacks };
   return archiveOfDeployed(deployed, {
