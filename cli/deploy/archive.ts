@@ -84,13 +84,16 @@ export function archiveOfDeployed(
   return { schema: Object.fromEntries(versions), stacks };
 }
 
-/** @returns no fields if the CDK CLI deployed the running release, and undefined if none runs. */
+/**
+ * Returns the version of the running release, or undefined if none runs. If the CDK CLI deployed it, the version is
+ * unknown, and the result is `{}`.
+ */
 export function deployedVersion(
   deployed: readonly AssembledStack[],
   { current, rollout }: DeployRecord,
 ): SourceVersion | undefined {
   if (!deployed.some(isServingStack)) return undefined;
-  // An unfinished deploy has replaced it at least in part.
+  // An unfinished deploy has replaced the recorded release, at least in part.
   if (rollout?.sources !== undefined && rollout.rollbackCause === undefined) return rollout.sources;
   if (isReplacingRelease(rollout)) return rollout.from;
   return current !== undefined && haveSameRelease(current.stacks, deployed) ? current : {};
@@ -100,7 +103,7 @@ export function deployedVersion(
 export function inferSchemaVersion(stacks: readonly AssembledStack[], store: Store): number {
   const releases = recordedReleasesSchema.parse(readReleaseFiles('.'));
   const versions = serviceImagesOf(stacks).map((image) => {
-    // No earlier release supports MySQL.
+    // `UNRECORDED_RELEASE` is known by its content hash. It is also the first release that supports MySQL.
     if (store === 'mysql' || image.endsWith(UNRECORDED_RELEASE.contentHash)) return UNRECORDED_RELEASE.schema[store];
     const entry = readRecordedImages('.').service.find(({ amis }) => Object.values(amis).includes(image));
     return entry && store === 'cassandra' ? (releases[releaseIn(entry)]?.migrations?.length ?? 0) : 0;

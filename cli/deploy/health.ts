@@ -53,7 +53,7 @@ export async function readHealth(context: Context, region: string): Promise<Heal
     throw new DeployRefused(
       `the smoke test cannot run in ${region}: ${listProblems(checks).join('; ')}. Fix that, or leave the region out of --smoke-test-regions`,
     );
-  const alarms = await readAlarms(region, await readAlarmNames(context, region));
+  const alarms = await readAlarms(region, await readAlarmIdsByName(context, region));
   const problems = [...listProblems(checks), ...alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name)];
   const unhealthyRouters = await countUnhealthyRouters(context, region).catch(warnAboutRouters(context));
   if (unhealthyRouters) problems.push(routersText(unhealthyRouters));
@@ -234,11 +234,11 @@ function keepEarlierFailures(latest: Checks, earlier: Checks): Checks {
 async function watchAlarms(context: Context, region: string, ids: readonly string[]): Promise<void> {
   if (ids.length === 0) return;
   const { clock } = context.services;
-  const names = await readAlarmNames(context, region);
+  const idsByName = await readAlarmIdsByName(context, region);
   const deadline = clock.now() + context.options.watch * 1000;
   context.reporter.log(`watching ${ids.length} alarms in ${region} for ${context.options.watch} s`);
   for (;;) {
-    const firing = (await readAlarms(region, names)).filter(({ id, isFiring }) => isFiring && ids.includes(id));
+    const firing = (await readAlarms(region, idsByName)).filter(({ id, isFiring }) => isFiring && ids.includes(id));
     if (firing.length > 0) throw new BadRelease(`an alarm fired: ${firing.map(({ name }) => name).join('; ')}`);
     if (clock.now() >= deadline) return;
     await clock.sleep(Math.min(ALARM_POLL_MS, deadline - clock.now()));
@@ -246,7 +246,7 @@ async function watchAlarms(context: Context, region: string, ids: readonly strin
 }
 
 /** @returns the logical id of each deployed service-health alarm, by alarm name. */
-async function readAlarmNames({ environment }: Context, region: string): Promise<ReadonlyMap<string, string>> {
+async function readAlarmIdsByName({ environment }: Context, region: string): Promise<ReadonlyMap<string, string>> {
   const stacks = await readStacks(region, (name) => name === stackName(environment, { name: region }, 'monitoring'));
   const alarms = resourcesOf(stacks, 'AWS::CloudWatch::Alarm').filter(({ id }) => SERVICE_HEALTH_ALARM.test(id));
   return new Map(alarms.map(({ id, resource }) => [String(resource.Properties?.['AlarmName']), id]));

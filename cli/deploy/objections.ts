@@ -21,11 +21,11 @@ export function findObjections(survey: Survey, options: DeployOptions): readonly
   const decisive = lockOutObjection(survey) ?? guardObjection(survey, options) ?? schemaObjection(survey);
   if (decisive !== undefined) return [decisive];
 
-  const older = options.allowOlder ? undefined : olderObjection(survey);
+  const downgrade = options.allowOlder ? undefined : downgradeObjection(survey);
   const manual = manualObjection(survey);
   if (manual !== undefined) {
     // `manual` lists commands that apply the change by hand. Do not offer them for a downgrade that is refused.
-    if (older !== undefined) return [older];
+    if (downgrade !== undefined) return [downgrade];
     return [manual];
   }
 
@@ -33,7 +33,7 @@ export function findObjections(survey: Survey, options: DeployOptions): readonly
     apiRuleObjection(survey, options),
     setupObjection(survey),
     boundaryObjection(survey),
-    older,
+    downgrade,
     options.retry ? undefined : rejectedObjection(survey),
     options.deferRestarts ? undefined : restartObjection(survey),
     options.allowIrreversible ? undefined : irreversibleObjection(survey),
@@ -126,7 +126,7 @@ function boundaryObjection({ setup: { unboundedStacks } }: Survey): string | und
   return `the deploy policy requires the permissions boundary, which the roles of ${unboundedStacks.join(', ')} lack. Set security.permissionsBoundary, or see "Turn the boundary off" in docs/aws/access-control.md`;
 }
 
-function olderObjection({ downgrade }: Survey): string | undefined {
+function downgradeObjection({ downgrade }: Survey): string | undefined {
   if (downgrade?.verdict !== 'older') return undefined;
   return `it would go back to an older release: ${downgrade.reason}. Update the checkout, or pass --allow-older`;
 }

@@ -82,8 +82,8 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
   await recordRollbackStart(state, rollbackTarget, cause);
   const isResumed = rollout?.rollbackCause !== undefined;
   if (isResumed) {
-    // Let the updates of the interrupted rollback finish. A stack that it is updating already reports the archived
-    // template, so that stack is not among the `stacks` to restore.
+    // Let the updates of the interrupted rollback finish. `stacks` holds only those that it has not reached, because a
+    // stack that it is updating already reports the archived template.
     await cancelReleaseUpdates(context, stacks);
   } else {
     await cancelReleaseUpdates(context, deployed);
@@ -162,7 +162,7 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
     await context.assertLockHeld();
     await reporter.step(`restore ${stack.name}`, () => deployStacks(context, assembly, [stack]));
   }
-  // After a failed rollback, CloudFormation shows the old template although the resources do not match it.
+  // If CloudFormation's own rollback of a stack has failed, it shows the old template, but the resources differ.
   for (const stack of deployed) if (RELEASE_LAYERS.includes(stack.layer)) await makeDeployable(context, stack);
   const isPreviousRestored = previous && haveSameRelease(previous.stacks, rollbackTarget.stacks);
   await record.update({

@@ -100,7 +100,7 @@ async function runVerifyStep(
   { kind, region }: { readonly kind: Action['kind']; readonly region: string },
   baseline: Health | undefined,
 ): Promise<readonly string[]> {
-  // A rollback would not remove a new storage node, so `verify-sync` runs without a baseline and cannot cause one.
+  // A rollback would not remove a new storage node, so the smoke test of `verify-sync` must not cause one.
   const baselineForRollback = kind === 'verify' ? baseline : undefined;
   const smokeTestFailures = await verifyRegion(context, region, baselineForRollback);
   // In a region with a baseline, the `verify` step has compared the log routers with it. In any other region, all log
@@ -142,8 +142,7 @@ async function findBaseline(context: Context, survey: Survey, region: string): P
   const unfinished = record.value.rollout;
   const recorded = unfinished?.baseline[region];
   // A region that still runs the rollback target has not received the unfinished release, so it can be measured again.
-  const needsRecordedBaseline = recorded !== undefined && !runsRelease(region, deployed, unfinished?.from);
-  if (!needsRecordedBaseline) {
+  if (recorded === undefined || runsRelease(region, deployed, unfinished?.from)) {
     // A deploy that changes no stack cannot cause a regression, so it needs no baseline.
     return planInput.changed.length > 0 ? readHealth(context, region) : undefined;
   }

@@ -94,7 +94,7 @@ async function buildPlanInput(
   // With `images: 'built'`, CloudFormation builds the AMIs during the deploy. Otherwise they are baked beforehand.
   const stacksBuildImages = environment.images === 'built';
   // The planner uses this to look up the Cassandra version in each AMI, so that it can recognize an upgrade.
-  const releaseLookup = releasesInWorkingTree('.');
+  const cassandraVersionLookup = releasesInWorkingTree('.');
   // That lookup knows only baked AMIs. If the stacks have built the deployed ones, those contain the deployed commit.
   const commitOfBuiltImages = stacksBuildImages ? current?.commit : undefined;
 
@@ -126,8 +126,8 @@ async function buildPlanInput(
     needsSyncInit: sync.needsSyncInit,
     needsSyncMigration: sync.needsSyncMigration,
     releases: {
-      before: commitOfBuiltImages ? releasesAt(commitOfBuiltImages, '.') : releaseLookup,
-      after: releaseLookup,
+      before: commitOfBuiltImages ? releasesAt(commitOfBuiltImages, '.') : cassandraVersionLookup,
+      after: cassandraVersionLookup,
     },
     base: current?.commit,
   };
