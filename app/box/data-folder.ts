@@ -64,7 +64,7 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
   const unlock = await lockFolder(folder);
   try {
     // Finish a restore that was interrupted by a crash.
-    await completeRestore(folder);
+    completeRestore(folder);
     await makePrivate(secretsFolder);
     const existingDataPath = DATA_PATHS.map((name) => join(folder, name)).find(containsData);
     const { references: secrets, created } = await openFolderSecrets(secretsFolder, existingDataPath);

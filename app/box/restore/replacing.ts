@@ -87,6 +87,7 @@ export function discardStaging(folder: string): void {
  */
 export function replaceData(folder: string, staging: string): readonly string[] {
   const owner = findServiceOwner(folder);
+  // If the backup lacks a symlinked database, its staging link dangles and must be removed.
   for (const name of DATABASES) if (!existsSync(join(staging, name))) unstage(staging, name);
   for (const name of stagedFiles(staging)) {
     const source = realPathOf(join(staging, name));
@@ -96,7 +97,9 @@ export function replaceData(folder: string, staging: string): readonly string[] 
         `${destination} must be replaced, but the service cannot write to it: make it writable. Nothing was changed`,
       );
     if (existsSync(`${source}-wal`)) throw new Error(`${source} is still open. Nothing was changed`);
-    setOwner(ownerOfReplacement(destination, owner), source, { isSecret: name.includes('/') });
+    // Only secrets are in a subfolder.
+    const isSecret = name.includes('/');
+    setOwner(ownerOfReplacement(destination, owner), source, { isSecret });
     // Create the folders before the commit. If root's restore is interrupted, the service completes it, and may lack
     // the permissions to create them.
     const aside = dirname(replacedFilePath(staging, name));
@@ -110,7 +113,7 @@ export function replaceData(folder: string, staging: string): readonly string[] 
 }
 
 /** Completes a restore that was committed, and discards any that was not. The caller has locked the folder. */
-export async function completeRestore(folder: string): Promise<readonly string[]> {
+export function completeRestore(folder: string): readonly string[] {
   discardStaging(folder);
   return isRestoreInterrupted(folder) ? installAll(folder) : [];
 }
@@ -159,10 +162,14 @@ function install({ source, destination, aside }: Record<'source' | 'destination'
     if (isAlreadyMovedAside) rmSync(destination + suffix);
     else move(destination + suffix, aside + suffix);
   }
-  if (!isAlreadyMovedAside && existsSync(destination)) (isInPlace ? copyAtomically : move)(destination, aside);
+  if (!isAlreadyMovedAside && existsSync(destination)) {
+    if (isInPlace) copyAtomically(destination, aside);
+    else move(destination, aside);
+  }
   // The old write-ahead log must be gone from the disk before the new database appears.
   flushToDiskSync(dirname(destination));
-  (isInPlace ? moveInPlace : move)(source, destination);
+  if (isInPlace) moveInPlace(source, destination);
+  else move(source, destination);
 }
 
 /** A durable rename that also works between file systems. */

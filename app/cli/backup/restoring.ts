@@ -106,7 +106,7 @@ async function restoreInto(
   makeFolder(folder, findServiceOwner(folder));
   const unlock = lockFolder(folder);
   try {
-    const replacedEarlier = await completeRestore(folder);
+    const replacedEarlier = completeRestore(folder);
     const discard = () => discardStaging(folder);
     return await withCleanup(discard, async () => {
       const staging = startStaging(folder);

@@ -114,7 +114,7 @@ test.each<[string, readonly string[]]>([
     isStopped = stoppedAt(step, () => replaceData(data, staging));
     const isCommitted = !fs.existsSync(staging);
     outcomes.add(`committed: ${isCommitted}, interrupted: ${isRestoreInterrupted(data)}`);
-    await completeRestore(data);
+    completeRestore(data);
 
     expect({ step, files: read(data) }).toEqual({ step, files: isCommitted ? NEW : OLD });
     const all = filesBelow(data, remote);
@@ -134,7 +134,7 @@ test.each<[string, readonly string[]]>([
 test('the empty write-ahead log that release 3c2abfa staged does not replace that of the accounts', async () => {
   write(folder.path, OLD);
   write(join(folder.path, 'restore.ready'), { ...STAGED, 'accounts.sqlite-wal': '', 'accounts.sqlite-shm': '' });
-  await completeRestore(folder.path);
+  completeRestore(folder.path);
   expect(read(folder.path)).toEqual(NEW);
 });
 
@@ -147,8 +147,8 @@ test('an interrupted restore waits for the volume of a linked database', async (
   write(staging, { 'records.sqlite': 'new records' });
   fs.renameSync(staging, join(folder.path, 'restore.ready'));
   fs.renameSync(mounted, unmounted);
-  await expect(completeRestore(folder.path)).rejects.toThrow(/restore into .* is incomplete/);
+  expect(() => completeRestore(folder.path)).toThrow(/restore into .* is incomplete/);
   fs.renameSync(unmounted, mounted);
-  await completeRestore(folder.path);
+  completeRestore(folder.path);
   expect(read(folder.path)['records.sqlite']).toBe('new records');
 });
