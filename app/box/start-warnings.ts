@@ -37,31 +37,30 @@ export function startWarnings(request: StartRequest, config: BoxConfig, state: S
 
 function collectWarnings(config: BoxConfig, state: StartupState): readonly string[] {
   const { publicUrl, tokenEndpoint } = state;
-  return [
-    ...(isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined
-      ? [
-          `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,
-        ]
-      : []),
-    ...(tokenEndpoint !== undefined && isInsecureUrl(tokenEndpoint)
-      ? [`BOX_TOKEN_URL: an eavesdropper can steal users' storage tokens from ${tokenEndpoint}; use an https URL`]
-      : []),
-    ...(advertisesLoopback(config)
-      ? [`BOX_PUBLIC_URL: is missing, so remote browsers are sent to the loopback URL ${publicUrl}`]
-      : []),
-    ...(config.BOX_ACCOUNTS !== undefined && config.BOX_SIGN_UP === 'open'
-      ? ['BOX_SIGN_UP: is open, so every user of the accounts service can store data here']
-      : []),
-    ...(config.BOX_HAWK_SKEW_SECONDS === undefined
-      ? []
-      : [
-          'BOX_HAWK_SKEW_SECONDS: locks out current Firefox on desktops and phones, which does not sign requests; remove it unless all your clients use Hawk',
-        ]),
-    ...openInboxWarnings(config),
-    ...(tokenEndpoint === undefined
-      ? noTokenServerWarnings(config)
-      : [...storageWarnings(config, state), ...lostDataWarnings(state)]),
-  ];
+  const warnings: string[] = [];
+  if (isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined)
+    warnings.push(
+      `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,
+    );
+  if (tokenEndpoint !== undefined && isInsecureUrl(tokenEndpoint))
+    warnings.push(
+      `BOX_TOKEN_URL: an eavesdropper can steal users' storage tokens from ${tokenEndpoint}; use an https URL`,
+    );
+  if (advertisesLoopback(config))
+    warnings.push(`BOX_PUBLIC_URL: is missing, so remote browsers are sent to the loopback URL ${publicUrl}`);
+  if (config.BOX_ACCOUNTS !== undefined && config.BOX_SIGN_UP === 'open')
+    warnings.push('BOX_SIGN_UP: is open, so every user of the accounts service can store data here');
+  if (config.BOX_HAWK_SKEW_SECONDS !== undefined)
+    warnings.push(
+      'BOX_HAWK_SKEW_SECONDS: locks out current Firefox on desktops and phones, which does not sign requests; remove it unless all your clients use Hawk',
+    );
+  if (hasMailSink(config) && !isLoopback(listenHostOf(config)))
+    warnings.push(
+      "BOX_LISTEN_HOST: anyone who can reach this host can read all email in the mail sink and reset any user's password",
+    );
+  if (tokenEndpoint === undefined) warnings.push(...noTokenServerWarnings(config));
+  else warnings.push(...storageWarnings(config, state), ...lostDataWarnings(state));
+  return warnings;
 }
 
 /** Browsers treat loopback pages as secure contexts, even over plain HTTP. */
@@ -69,17 +68,9 @@ function isInsecureUrl(url: string): boolean {
   return url.startsWith('http:') && !isLoopbackUrl(url);
 }
 
-/** Whether the box accepts remote connections but advertises a loopback URL. */
+/** Whether the box listens on a wildcard address such as 0.0.0.0, for which its default URL is a loopback one. */
 function advertisesLoopback({ BOX_LISTEN_HOST: host, BOX_PUBLIC_URL: url }: BoxConfig): boolean {
   return url === undefined && host !== undefined && !isLoopback(host) && localUrlHost(host) === LOOPBACK;
-}
-
-function openInboxWarnings(config: BoxConfig): readonly string[] {
-  return isLoopback(listenHostOf(config)) || !hasMailSink(config)
-    ? []
-    : [
-        "BOX_LISTEN_HOST: anyone who can reach this host can read all email in the mail sink and reset any user's password",
-      ];
 }
 
 function noTokenServerWarnings(config: BoxConfig): readonly string[] {
@@ -108,26 +99,24 @@ function storageWarnings(config: BoxConfig, state: StartupState): readonly strin
   const fix = storageBefore.hasRecords
     ? 'stop that program and restart the box, which holds the data'
     : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage server';
-  return [
-    ...(isStoragePortTaken
-      ? [`BOX_STORAGE_PORT: another program is using the port of the storage service, so ${consequence}; ${fix}`]
-      : []),
-    ...(hasRemoteUsers && config.BOX_STORAGE_NODE === undefined && node !== undefined && isLoopbackUrl(node)
-      ? [`BOX_STORAGE_URL: is missing, so remote users are sent to the loopback URL ${node} for their data`]
-      : []),
-  ];
+  const warnings: string[] = [];
+  if (isStoragePortTaken)
+    warnings.push(
+      `BOX_STORAGE_PORT: another program is using the port of the storage service, so ${consequence}; ${fix}`,
+    );
+  if (hasRemoteUsers && config.BOX_STORAGE_NODE === undefined && node !== undefined && isLoopbackUrl(node))
+    warnings.push(`BOX_STORAGE_URL: is missing, so remote users are sent to the loopback URL ${node} for their data`);
+  return warnings;
 }
 
 /** Warns if a new, empty storage service has taken over the address of an external one. */
 function lostDataWarnings({ storagePort, storageBefore, storageNode }: StartupState): readonly string[] {
   if (storagePort === NO_PORT) return [];
   const isTakenOver = !storageBefore.hasRecords && storageNode === DEFAULT_STORAGE_NODE;
+  const hasUsers = (storageBefore.usersByNode.get(DEFAULT_STORAGE_NODE) ?? 0) > 0;
+  if (!isTakenOver || !hasUsers) return [];
   return [
-    ...(isTakenOver && (storageBefore.usersByNode.get(DEFAULT_STORAGE_NODE) ?? 0) > 0
-      ? [
-          `BOX_STORAGE_NODE: is missing, but users have stored data at ${DEFAULT_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE}`,
-        ]
-      : []),
+    `BOX_STORAGE_NODE: is missing, but users have stored data at ${DEFAULT_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE}`,
   ];
 }
 
