@@ -88,7 +88,8 @@ export async function waitForCondition(options: WaitOptions, check: () => Promis
     lastReason = reason;
     return reason;
   };
-  if ((await poll(options, read, (reason) => reason === undefined)) === undefined) return;
+  await poll(options, read, (reason) => reason === undefined);
+  if (lastReason === undefined) return;
   throw new WaitTimedOut(
     `${what}: timed out after ${Math.round(timeoutMs / 1000)} s: ${lastReason}; fix the cause, then run this command again to resume`,
   );

@@ -104,7 +104,7 @@ async function findAccount(
   };
 
   if (normalizeEmail(originalLoginEmail) !== normalizeEmail(email)) {
-    // UNKNOWN_ACCOUNT takes precedence.
+    // Called only for its error, because UNKNOWN_ACCOUNT takes precedence.
     await requireAccount(email);
     throw serviceError('LOGIN_WITH_OTHER_EMAIL');
   }

@@ -32,7 +32,7 @@ export function createSessions(context: CommandContext): SessionCommands {
       if (auth.outcome !== 'correct-password') return auth;
       const account = await raiseGenerationAfterRestore(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
-      const serviceToNotify = reason === 'signin' ? service : undefined;
+      const serviceInEvent = reason === 'signin' ? service : undefined;
       // After a password reset, the recovery key is kept until the user signs in with the new password. A
       // `password_check` does not count, because the reset page sends it by itself after a lost response. The user may
       // not know yet that the reset succeeded, and would lose their data in a second reset without the key.
@@ -41,10 +41,10 @@ export function createSessions(context: CommandContext): SessionCommands {
       const keyOptions = { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey, isPasswordOnly: !hasSecondFactor };
       const keys = wantsKeys ? keyOptions : undefined;
       if (hasSecondFactor) {
-        const session = await issuePendingSession(context, { account, keys, service: serviceToNotify });
+        const session = await issuePendingSession(context, { account, keys, service: serviceInEvent });
         return { outcome: 'pending-session', session };
       }
-      const events = await prepareSignIn(context, account, { service: serviceToNotify, request });
+      const events = await prepareSignIn(context, account, { service: serviceInEvent, request });
       const { clientFields, storedId } = await issueSession(context, {
         account,
         request,
@@ -144,10 +144,10 @@ export async function completePendingSession(
   { request, isRetry }: { readonly request: RequestContext; readonly isRetry: boolean },
 ): Promise<boolean> {
   const { store, now } = context;
-  const { kind, storedId, sealedHawkKey, payload } = token;
+  const { kind, storedId, sealedHawkKey, payload: service } = token;
   const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
   if (existing === undefined) {
-    const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
+    const events = await prepareSignIn(context, account, { service: service ?? undefined, request });
     // A session may change security settings only shortly after its `createdAt` (see `isRecentSignIn`). Count from now,
     // not from the password, so that a user who was slow to find their last backup code can still create new ones.
     const credential = { storedId, sealedHawkKey, createdAt: now(), clientId: null, scope: null };
