@@ -55,9 +55,7 @@ async function destroy(environment: string, { assembly, yes, dryRun, unlock }: O
   // The lock is in the primary region.
   const { region } = sources.find(({ layer }) => layer === 'secrets') ?? accountAndRegionOf(sources);
   await using cleanup = new AsyncDisposableStack();
-  const lockRequest = acquireLock(environment, region, unlock);
-  releaseOnSignals(lockRequest);
-  const lock = cleanup.adopt(await lockRequest, (held) => held.release());
+  const lock = cleanup.adopt(await lockUntilSignal(environment, region, unlock), (held) => held.release());
   const deployed = await readDeployed(environment, sources);
   requireUnprotected(deployed);
   printPlan(environment, sources, deployed);
@@ -107,13 +105,17 @@ function requireUnprotected(stacks: readonly AssembledStack[]): void {
   if (blocker !== undefined) throw new DeployRefused(blocker);
 }
 
-/** Takes the request instead of the lock, because a signal can arrive while the lock is being written. */
-function releaseOnSignals(lockRequest: Promise<Lock>): void {
+/** Takes the lock. A signal releases it and exits, even if it arrives while the lock is being written. */
+function lockUntilSignal(environment: string, region: string, takeOver: boolean): Promise<Lock> {
+  const interruption = new AbortController();
+  const lockRequest = acquireLock(environment, { region, takeOver, signal: interruption.signal });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.once(signal, () => {
       console.error(`destroy: stopped by ${signal}. Deletions go on in AWS, so run this again to finish`);
+      interruption.abort(new Error('no further stack is deleted'));
       void lockRequest.then((lock) => lock.release()).finally(() => process.exit(EXIT_FAILURE));
     });
+  return lockRequest;
 }
 
 function printPlan(environment: string, sources: readonly AssembledStack[], stacks: readonly AssembledStack[]): void {

@@ -55,16 +55,15 @@ export async function runDeployCommand(
   let lockRequest: Promise<Lock> | undefined;
   // Waits for the request, because a signal can arrive while the lock is being written.
   const heldLock = async () => lockRequest?.catch(() => undefined);
-  let interruption: Error | undefined;
+  const interruption = new AbortController();
   const interrupted = Promise.withResolvers<never>();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.on(signal, () => {
-      interruption ??= new Error(`stopped by ${signal}. ${RESUME_HINT}`);
-      interrupted.reject(interruption);
+      interruption.abort(new Error(`stopped by ${signal}. ${RESUME_HINT}`));
+      interrupted.reject(interruption.signal.reason);
     });
   // After a signal, `run` continues in the background until the process exits. This stops it before its next change.
   const assertLockHeld = async () => {
-    if (interruption !== undefined) throw interruption;
     const lock = await heldLock();
     await lock?.assertHeld();
   };
@@ -77,7 +76,7 @@ export async function runDeployCommand(
       // Later steps reach a clustered environment's databases and dbwriters through SSM tunnels.
       const isClustered = 'twoRegions' in environment.shape;
       if (isClustered) services.requireTunnels();
-      lockRequest = acquireLock(name, region, options.unlock === true);
+      lockRequest = acquireLock(name, { region, takeOver: options.unlock === true, signal: interruption.signal });
       await lockRequest;
     }
     return deployOrRollBack({ environment, options, services, reporter, workFolder, assertLockHeld });
@@ -90,7 +89,7 @@ export async function runDeployCommand(
   rmSync(workFolder, { recursive: true, force: true });
   reporter.result({ ...outcome, filesToCommit: uncommittedBakeFiles() });
   // Exiting also stops the child process of the current step.
-  if (interruption !== undefined) process.exit(EXIT_FAILURE);
+  if (interruption.signal.aborted) process.exit(EXIT_FAILURE);
   return outcome.cause === undefined ? EXIT_OK : EXIT_FAILURE;
 }
 

@@ -151,24 +151,30 @@ test("destroy spares another app's stack of the same name", async () => {
   expect(stack().status).toBe('UPDATE_COMPLETE');
 });
 
-test.each(['deploy', 'destroy'])('%s releases the lock if it is interrupted while it takes it', async (command) => {
-  const { operations, call } = project.account;
-  const child = spawn(process.execPath, ['bin/picl-idp.cjs', command, 'dev'], {
-    cwd: project.root,
-    env: project.env,
-    stdio: ['pipe', 'ignore', 'ignore'],
-  });
-  operations['ssm:PutParameter'] = async ({ parameters }) => {
-    delete operations['ssm:PutParameter'];
-    await call('us-east-1', 'ssm:PutParameter', parameters);
-    child.kill('SIGTERM');
-    await sleep(500);
-    return { Version: 1 };
-  };
-  expect(await once(child, 'exit')).toEqual([1, null]);
-  expect(project.account.calls.at(-1)).toMatchObject({ operation: 'DeleteParameter' });
-  await expect(call('us-east-1', 'ssm:GetParameter', LOCK)).rejects.toThrow('not found');
-});
+test.each(['deploy', 'destroy'])(
+  '%s stops and unlocks if it is interrupted while it takes the lock',
+  async (command) => {
+    const { operations, call } = project.account;
+    const child = spawn(process.execPath, ['bin/picl-idp.cjs', command, 'dev', '--yes'], {
+      cwd: project.root,
+      env: project.env,
+      stdio: 'ignore',
+    });
+    operations['ssm:PutParameter'] = async ({ parameters }) => {
+      delete operations['ssm:PutParameter'];
+      await call('us-east-1', 'ssm:PutParameter', parameters);
+      child.kill('SIGTERM');
+      await sleep(500);
+      return { Version: 1 };
+    };
+    // A slow release gives the command time to go on by mistake.
+    operations['ssm:DeleteParameter'] = () => sleep(3000, undefined);
+    expect(await once(child, 'exit')).toEqual([1, null]);
+    delete operations['ssm:DeleteParameter'];
+    expect(project.account.calls.filter(({ operation }) => operation === 'DeleteStack')).toEqual([]);
+    await expect(call('us-east-1', 'ssm:GetParameter', LOCK)).rejects.toThrow('not found');
+  },
+);
 
 test('destroy respects the lock, needs no assembly, and leaves neither a stack nor the lock', async () => {
   await project.account.call('us-east-1', 'ssm:PutParameter', { ...LOCK, Value: 'a colleague', Type: 'String' });
