@@ -16,6 +16,7 @@ import { hasCassandraData, StartRefused } from '../../../app/cassandra/node/conf
 import { createManagementClient } from '../../../app/cassandra/node/management/client.ts';
 import { restoreBackup, takeBackup } from './backups.ts';
 import { type ConfigureOptions, configureNode, volumeSettings } from './configuration.ts';
+import { prioritizeGarbageCollection } from './gc-priority.ts';
 import type { ClusterNetwork } from './network.ts';
 import type { TestNode } from './plan.ts';
 import { waitUntilServing } from './wait-for-nodes.ts';
@@ -122,9 +123,11 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     running.set(node.name, { child, frozen: false });
     child.once('exit', () => running.delete(node.name));
     await once(child, 'spawn');
-    // Errors are ignored: a node that exits before it has joined stays admitted, and tries to join again at its next
-    // start.
-    recordJoin(node).catch(() => undefined);
+    // Errors are ignored. A node that exits before it has joined stays admitted, and tries to join again at its next
+    // start. One whose priority cannot be raised only pauses for longer.
+    recordJoin(node)
+      .then(() => prioritizeGarbageCollection(Number(child.pid)))
+      .catch(() => undefined);
   };
 
   return {
