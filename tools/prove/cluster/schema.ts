@@ -1,11 +1,8 @@
 /** Changes the schema of a test cluster, using the operator role. */
 
-import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
-import { secretFile } from '../../../cli/keys/file-store.ts';
 import { systemClock } from '../../../cli/project/this-process.ts';
+import { openNodeSession } from './node-session.ts';
 import type { TestClusterDescription } from './plan.ts';
 
 /**
@@ -20,10 +17,7 @@ export async function changeSchema(
   const nodes = regions.flatMap((region) => region.nodes.map(({ address }) => address));
   const [contactNode] = description.regions.flatMap((region) => region.nodes);
   if (contactNode === undefined) throw new RangeError('the cluster has no nodes');
-  const session = await openCqlSession(
-    { host: contactNode.address, port: contactNode.cqlPort, certificateName: undefined },
-    await readJsonSecret(`file:${secretFile(description.secretsFolder, 'ring-role/operator')}`, cassandraLoginSchema),
-  );
+  const session = await openNodeSession(description, contactNode);
   try {
     for (const statement of statements) {
       await session.change(statement);

@@ -18,6 +18,8 @@ interface TwoRegions {
   cut(): Promise<void>;
   /** Idempotent. */
   heal(): Promise<void>;
+  /** Waits until every node reaches every other one again. */
+  waitUntilConnected(): Promise<void>;
   /** Acts on WEST, and waits until both clients know. */
   run(verb: 'fence' | 'unfence'): Promise<void>;
 }
@@ -46,14 +48,8 @@ export function allRegionsCases(regions: TwoRegions): void {
   afterAll(() => Promise.all([east?.close(), west?.close()]));
 
   const operator = () => createOperatorCommands(east.fixture.context, { contentUrl: '', sweep: async () => undefined });
-  const replicated = (email: string) =>
-    until(
-      'both regions to respond',
-      async () => (await east.fixture.context.store.replicateAccount(email)).length === 0,
-      { timeoutMs: 180_000, everyMs: 500 },
-    );
   const newUser = async () => {
-    await replicated('nobody');
+    await regions.waitUntilConnected();
     const user = await plainUser(east);
     const { secret } = await user.client.createTotp(user.owner);
     return {
@@ -104,7 +100,7 @@ export function allRegionsCases(regions: TwoRegions): void {
     expect(await errnoOf(locked.login())).toBe(121);
 
     await regions.heal();
-    await replicated('nobody');
+    await regions.waitUntilConnected();
     expect([await midway.sendCode(), await refused.sendCode()]).toEqual([true, true]);
     expect(await midway.westLogin()).toMatchObject(NEEDS_CODE);
     expect(await operator().operatorLock(locked.target)).toEqual({ outcome: 'unchanged' });

@@ -51,6 +51,7 @@ allRegionsCases({
   heal: async () => {
     faults.isCut = false;
   },
+  waitUntilConnected: async () => undefined,
   run: async (verb) => {
     faults.fences = verb === 'fence' ? fence('') : [];
     if (verb === 'unfence')
