@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { isEmailAddress } from '../../domain/accounts/email-address.ts';
 import { isRedirectUrl } from '../../domain/accounts/redirect-url.ts';
 import { userKeyed } from '../../platform/user-keyed.ts';
+import { missingParameter } from './route.ts';
 
 const HEX = /^(?:[a-fA-F0-9]{2})+$/;
 const BASE64URL = /^[A-Za-z0-9_-]+$/;
@@ -118,13 +119,12 @@ export const deviceFields = (allowHttpPush: boolean) => ({
   ),
 });
 
-/** Names the push key that is missing, if only the other one is set. A legacy public key needs no auth key. */
-export function missingPushKey(device: {
+/** @throws ServiceError that names the missing push key, if only one is set. A legacy public key needs no auth key. */
+export function requirePushKeyPair(device: {
   pushPublicKey?: string | undefined;
   pushAuthKey?: string | undefined;
-}): 'pushPublicKey' | 'pushAuthKey' | undefined {
+}): void {
   const { pushPublicKey: publicKey = '', pushAuthKey: authKey = '' } = device;
-  if (publicKey === '' && authKey !== '') return 'pushPublicKey';
-  if (publicKey !== '' && authKey === '' && !OLD_PUSH_KEY.test(publicKey)) return 'pushAuthKey';
-  return undefined;
+  if (publicKey === '' && authKey !== '') throw missingParameter('pushPublicKey');
+  if (publicKey !== '' && authKey === '' && !OLD_PUSH_KEY.test(publicKey)) throw missingParameter('pushAuthKey');
 }

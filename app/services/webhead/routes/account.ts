@@ -20,8 +20,8 @@ import {
   KEY_STRETCHING_V2_FIELDS,
   keysQuery,
   mailFields,
-  missingPushKey,
   reason,
+  requirePushKeyPair,
   service as serviceName,
   unsupported,
 } from '../values.ts';
@@ -155,8 +155,7 @@ function backDatedSession(sessionCreatedAt: number | undefined, now: number): { 
 
 function deviceCommandInput(device: DeviceInput | undefined): { device?: DeviceDescription } {
   if (device === undefined) return {};
-  const missingKey = missingPushKey(device);
-  if (missingKey !== undefined) throw missingParameter(missingKey);
+  requirePushKeyPair(device);
   return { device: toDeviceDescription(device) };
 }
 

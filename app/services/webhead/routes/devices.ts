@@ -9,7 +9,7 @@ import { devicesToNotify, liveDevices, notifyDevices } from '../device-notices.t
 import { defineRoute, emptyResponse, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
-import { deviceFields, hex, missingPushKey } from '../values.ts';
+import { deviceFields, hex, requirePushKeyPair } from '../values.ts';
 import { toDeviceDescription } from './account.ts';
 import { notifyRoute } from './devices-notify.ts';
 
@@ -113,8 +113,7 @@ function refreshTokenDeviceId({ clientId, deviceId }: SessionRecord): string | u
 function checkDevice({ id, ...fields }: Parameters<typeof toDeviceDescription>[0]): void {
   if (id === undefined && (fields.name === undefined || fields.type === undefined)) throw missingParameter('id');
   if (id !== undefined && Object.values(fields).every((value) => value === undefined)) throw missingParameter('value');
-  const missingKey = missingPushKey(fields);
-  if (missingKey !== undefined) throw missingParameter(missingKey);
+  requirePushKeyPair(fields);
 }
 
 /**
