@@ -14,11 +14,6 @@ import { SEED } from '../../support/seed.ts';
 const SCALE = 0.002;
 /** Per region: restarting a node takes longer than the whole workload at this scale. */
 const KILLS_MAX = 1;
-/**
- * A repair saturates a small host, and logins then take longer than production's timeout. That timeout would make these
- * tests assert a duration. A lost quorum still fails requests as quickly, because Cassandra's timeouts are unchanged.
- */
-const CALL_TIMEOUT_MS = 10_000;
 /** Catches a hang only; Cassandra nodes restart slowly on a loaded host. */
 const SCENARIO_TIMEOUT_MS = 900_000;
 
@@ -32,7 +27,7 @@ export function describeScenarios(phases: readonly (readonly Scenario[])[]): voi
     let environment: ScenarioEnvironment | undefined;
     beforeAll(async () => {
       cluster = await useTestCluster();
-      environment = await openEnvironment({ cluster, killsMax: KILLS_MAX, callTimeoutMs: CALL_TIMEOUT_MS });
+      environment = await openEnvironment({ cluster, killsMax: KILLS_MAX });
     }, CLUSTER_WAIT_TIMEOUT_MS);
     afterAll(async () => {
       await environment?.close();

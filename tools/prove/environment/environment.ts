@@ -74,15 +74,10 @@ const POLL_MS = 500;
 const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 const MAX_PING_ATTEMPTS = 3;
 
-interface ScenarioEnvironmentOptions extends Pick<NodeKillerOptions, 'killsMax'> {
-  readonly cluster: TestCluster;
-  /** How long a webhead waits for another service. @default - as in production */
-  readonly callTimeoutMs?: number;
-}
+type ScenarioEnvironmentOptions = Pick<NodeKillerOptions, 'killsMax'> & { readonly cluster: TestCluster };
 
 export async function openEnvironment({
   cluster,
-  callTimeoutMs,
   ...killOptions
 }: ScenarioEnvironmentOptions): Promise<ScenarioEnvironment> {
   const [firstRegion, secondRegion] = new Set(cluster.nodes.map(({ dataCentre }) => dataCentre));
@@ -178,9 +173,7 @@ export async function openEnvironment({
     },
     startKilling: createNodeKiller(cluster, { regions: [firstRegion, secondRegion], ...killOptions }),
     services: () => {
-      services ??= startServices([firstRegion, secondRegion], (options) =>
-        planRegionServices(cluster, options, callTimeoutMs),
-      );
+      services ??= startServices([firstRegion, secondRegion], (options) => planRegionServices(cluster, options));
       return services;
     },
     recover: async (progress) => {

@@ -4,7 +4,6 @@
  */
 
 import type { DataFolder } from '../../../app/box/data-folder.ts';
-import { optional } from '../../../app/box/optional.ts';
 import { loadBoxConfig } from '../../../app/box/options.ts';
 import type { BoxPorts } from '../../../app/box/ports.ts';
 import { planBox, type Role } from '../../../app/box/roles.ts';
@@ -26,13 +25,12 @@ export const WEBHEAD_OVERRIDES = {
 const settingOverrides = (
   region: string,
   { description }: TestCluster,
-  callTimeoutMs: number | undefined,
 ): Readonly<Partial<Record<Role['name'], Role['settings']>>> => ({
   dbwriter: {
     DBWRITER_REGION: region,
     DBWRITER_JOURNAL: description.regions.find(({ name }) => name === region)?.journal ?? '',
   },
-  webhead: { ...WEBHEAD_OVERRIDES, ...optional('WEBHEAD_CALL_MS_MAX', callTimeoutMs?.toString()) },
+  webhead: WEBHEAD_OVERRIDES,
 });
 
 export interface RegionOptions {
@@ -46,12 +44,11 @@ export interface RegionOptions {
 export function planRegionServices(
   cluster: TestCluster,
   { region, folder, ...options }: RegionOptions,
-  callTimeoutMs?: number,
 ): readonly Role[] {
   const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
   const box = loadBoxConfig({ parameters, environment: {} });
   const { roles } = planBox(box, { ...options, release: folder, cassandra: cluster.access(region) });
-  const overrides = settingOverrides(region, cluster, callTimeoutMs);
+  const overrides = settingOverrides(region, cluster);
   // No scenario calls the token server.
   return roles
     .filter(({ name }) => name !== 'tokenserver')
