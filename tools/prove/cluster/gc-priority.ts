@@ -11,11 +11,17 @@ const COLLECTOR_THREAD = 'VM Thread';
 
 /** Gives the collector of a running JVM the highest priority. @throws if the process has exited, or without root */
 export function prioritizeGarbageCollection(pid: number): void {
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
-    const name = readFileSync(`/proc/${pid}/task/${thread}/comm`, 'utf8').trim();
-    if (name !== COLLECTOR_THREAD) continue;
-    // On Linux, a priority belongs to a thread, not to its process.
-    setPriority(Number(thread), constants.priority.PRIORITY_HIGHEST);
-    return;
+  const collector = readdirSync(`/proc/${pid}/task`).find((thread) => threadName(pid, thread) === COLLECTOR_THREAD);
+  if (collector === undefined) throw new Error(`process ${pid} has no thread named "${COLLECTOR_THREAD}"`);
+  // On Linux, a priority belongs to a thread, not to its process.
+  setPriority(Number(collector), constants.priority.PRIORITY_HIGHEST);
+}
+
+/** Returns undefined for a thread that has exited since it was listed. */
+function threadName(pid: number, thread: string): string | undefined {
+  try {
+    return readFileSync(`/proc/${pid}/task/${thread}/comm`, 'utf8').trim();
+  } catch {
+    return undefined;
   }
 }
