@@ -6,7 +6,6 @@ import { openSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Admission, admitNode } from '../../../app/cassandra/node/configuration/admit.ts';
-import { QUICK_START } from '../../../app/cassandra/node/configuration/java-arguments.ts';
 import { type JoinMode, markJoined } from '../../../app/cassandra/node/configuration/joining.ts';
 import {
   CERTIFICATE_RELOAD_TIMEOUT_MS,
@@ -17,6 +16,7 @@ import { createManagementClient } from '../../../app/cassandra/node/management/c
 import { restoreBackup, takeBackup } from './backups.ts';
 import { type ConfigureOptions, configureNode, volumeSettings } from './configuration.ts';
 import { prioritizeGarbageCollection } from './gc-priority.ts';
+import { javaCommand } from './java-command.ts';
 import type { ClusterNetwork } from './network.ts';
 import type { TestNode } from './plan.ts';
 import { waitUntilServing } from './wait-for-nodes.ts';
@@ -61,8 +61,6 @@ type NodeProcessesOptions = Omit<ConfigureOptions, 'folder'> & {
 const STOP_TIMEOUT_MS = 60_000;
 /** Long enough for a node to stream its data on a loaded host. */
 const JOIN_TIMEOUT_MS = 1_800_000;
-/** These save CPU time and shorten no delay, so nodes with production's delays get them too. */
-const QUICK_JVM_FLAGS = QUICK_START.filter((flag) => flag.startsWith('-XX:'));
 
 export function createNodeProcesses({ network, runFolder, ...configuration }: NodeProcessesOptions): NodeProcesses {
   const running = new Map<string, { readonly child: ChildProcess; frozen: boolean }>();
@@ -108,18 +106,9 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     });
     if (argumentsFile === undefined) return;
     const log = openSync(join(folder, 'log'), 'a');
-    // `--pdeathsig` kills the node if the supervisor is killed.
-    const commandLine = [...network.within(node), 'setpriv', '--pdeathsig', 'KILL', 'java'];
-    const [command = '', ...prefixArgs] = commandLine;
-    // Java unpacks libraries into its temp directory, and leaves them there when it is killed.
-    const child = spawn(
-      command,
-      [...prefixArgs, ...QUICK_JVM_FLAGS, `-Djava.io.tmpdir=${folder}`, `@${argumentsFile}`],
-      {
-        cwd: folder,
-        stdio: ['ignore', log, log],
-      },
-    );
+    const commandLine = [...network.within(node), ...javaCommand({ folder, argumentsFile })];
+    const [command = '', ...args] = commandLine;
+    const child = spawn(command, args, { cwd: folder, stdio: ['ignore', log, log] });
     running.set(node.name, { child, frozen: false });
     child.once('exit', () => running.delete(node.name));
     await once(child, 'spawn');
