@@ -5,10 +5,9 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { StorageRefused } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
 import type { Caller, Task } from './ports.ts';
-import { abortRequest, DISCONNECTED, type WatchOptions, watchUntilEnded } from './request-watch.ts';
+import { abortRequest, DISCONNECTED, type RequestEnd, type WatchOptions, watchUntilEnded } from './request-watch.ts';
 import { readBody } from './requests/body.ts';
 import type { UserRequest, UserRoutes } from './routes/routes.ts';
 import { createUserScheduler } from './scheduler.ts';
@@ -75,14 +74,11 @@ function releaseWhenDone(slot: Slot, handled: Promise<void>, ended: Promise<unkn
   void handled.then(() => ended).then(slot.release);
 }
 
-/**
- * Reads the body into `request.body`.
- * @param ended resolves when the request ends. If the body is still incomplete then, its value is thrown.
- */
+/** Reads the body into `request.body`. @throws StorageRefused if the request ends first. */
 async function receiveBody(
   request: FastifyRequest,
   slot: Slot,
-  ended: Promise<StorageRefused>,
+  ended: Promise<RequestEnd>,
   { authenticate, collectGarbageIfNeeded, throttleBody }: RequestHandlerOptions,
 ): Promise<void> {
   if (slot.userHasOtherRequests()) {

@@ -23,6 +23,11 @@ declare module 'fastify' {
   }
 }
 
+export interface RequestEnd {
+  /** Fails work that is still in progress, such as reading the body. After a normal response there is none. */
+  readonly errorIfUnfinished: StorageRefused;
+}
+
 export interface WatchOptions {
   readonly connections: Connections;
   readonly report: ReportFailure;
@@ -30,24 +35,23 @@ export interface WatchOptions {
 
 /**
  * Keeps the connection limit from closing the request's connection as idle, and aborts the request if its client stalls.
- * @returns a promise that resolves when the response or connection closes, or when the request is aborted. Its value is
- * the error with which to fail any unfinished work on the request. After a normal response, that value goes unused.
+ * @returns a promise that resolves when the response or connection closes, or when the request is aborted.
  */
 export function watchUntilEnded(
   reply: FastifyReply,
   user: AuthenticatedUser,
   { connections, report }: WatchOptions,
-): Promise<StorageRefused> {
+): Promise<RequestEnd> {
   const response = reply.raw;
   const { socket } = reply.request.raw;
-  const ended = Promise.withResolvers<StorageRefused>();
-  user.onAbort = ended.resolve;
+  const ended = Promise.withResolvers<RequestEnd>();
+  user.onAbort = (error) => ended.resolve({ errorIfUnfinished: error });
   const unprotect = connections.protect(socket);
   const onClose = () => {
     response.off('close', onClose);
     socket.off('close', onClose);
     unprotect();
-    ended.resolve(DISCONNECTED);
+    ended.resolve({ errorIfUnfinished: DISCONNECTED });
   };
   response.on('close', onClose);
   // Also watch the socket, because a pipelined response that was never assigned the socket does not emit `close`.

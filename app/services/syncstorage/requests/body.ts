@@ -7,6 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { badRequest, StorageRefused } from '../errors.ts';
 import type { Slot } from '../in-flight.ts';
 import { LIMITS } from '../limits.ts';
+import type { RequestEnd } from '../request-watch.ts';
 
 /**
  * The maximum number of chunks per body. A maximum-size body needs 5,000 chunks even with the smallest TCP segments.
@@ -58,12 +59,12 @@ export function createBodyThrottle(afterChunk: () => void): (request: IncomingMe
 
 /**
  * Reads the entire request body.
- * @throws StorageRefused if the body exceeds a limit, or if the request is aborted (`ended` resolves). The rest of the
- * body is then discarded.
+ * @throws StorageRefused if the body exceeds a limit, or if the request ends before the body is complete. The rest of
+ * the body is then discarded.
  */
 export function readBody(
   request: IncomingMessage,
-  { slot, ended }: { slot: Slot; ended: Promise<Error> },
+  { slot, ended }: { slot: Slot; ended: Promise<RequestEnd> },
 ): Promise<Buffer<ArrayBuffer>> {
   // A chunked body declares no length, so it may be as long as the limit allows.
   const maxLength = Number(request.headers['content-length'] ?? LIMITS.max_request_bytes);
@@ -110,7 +111,7 @@ export function readBody(
   };
   slot.markWaiting(0);
   request.on('data', onData).on('end', onEnd);
-  void ended.then(fail);
+  void ended.then(({ errorIfUnfinished }) => fail(errorIfUnfinished));
   return promise;
 }
 
