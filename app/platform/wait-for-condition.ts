@@ -58,9 +58,9 @@ export interface DeadlineOptions {
 }
 
 /**
- * Polls until `check` returns a value. The final attempt starts at or after the deadline, so a slow attempt that
- * started earlier never ends the wait.
- * @returns that value, or undefined after the deadline.
+ * Repeats `check` until it returns something other than undefined. Unlike `poll`, this gives up only after an attempt
+ * that began past the deadline: if a slow attempt spans the deadline and finds nothing, one more follows.
+ * @returns the value, or undefined if there was none in time.
  */
 export async function pollUntil<Result>(
   { endsAt, pollEveryMs, now }: DeadlineOptions,
@@ -68,8 +68,9 @@ export async function pollUntil<Result>(
 ): Promise<Result | undefined> {
   for (;;) {
     const remainingMs = endsAt - now();
+    const isLastAttempt = remainingMs <= 0;
     const result = await check();
-    if (result !== undefined || remainingMs <= 0) return result;
+    if (result !== undefined || isLastAttempt) return result;
     await sleep(Math.min(pollEveryMs, remainingMs));
   }
 }

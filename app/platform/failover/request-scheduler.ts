@@ -144,7 +144,11 @@ export class RequestScheduler {
   #drainQueue(queue: Set<Call>): boolean {
     for (const call of queue) {
       if (this.#inFlight.size >= this.#options.connections) return false;
-      const address = this.#chooseAddress(call);
+      this.#forgetTriedAddressesIfNoneRemains(call);
+      // A non-idempotent request cannot be retried, so it needs an address that has responded recently.
+      const needsRecentResponse = !call.request.idempotent;
+      const address = this.#addresses.choose(call.triedAddresses, needsRecentResponse);
+      // The call has to wait for a probe or a DNS lookup.
       if (address === undefined) return false;
       this.#startAttempt(call, address);
       queue.delete(call);
@@ -152,13 +156,9 @@ export class RequestScheduler {
     return true;
   }
 
-  /** @returns undefined if the call must wait for a probe or a DNS lookup. */
-  #chooseAddress({ request, triedAddresses }: Call): Address | undefined {
-    // DNS may have removed all untried addresses since the call was requeued. The tried ones are then allowed again.
+  /** DNS may have removed all untried addresses since a call was requeued. It may then use the tried ones again. */
+  #forgetTriedAddressesIfNoneRemains({ triedAddresses }: Call): void {
     if (triedAddresses.length > 0 && !this.#addresses.hasOther(triedAddresses)) triedAddresses.length = 0;
-    // A non-idempotent request cannot be retried, so it needs an address that has responded recently.
-    const needsRecentResponse = !request.idempotent;
-    return this.#addresses.choose(triedAddresses, needsRecentResponse);
   }
 
   #startAttempt(call: Call, address: Address): void {
