@@ -61,11 +61,22 @@ test.each<[string, RequestOutcome[], FindingKind[]]>([
   ],
   ['no served request', ['unavailable'], ['safety']],
 ])('findings broken by a load with %s', (_what, endings, kinds) => {
+  expect(kindsBrokenByPolls(endings, 50)).toEqual(kinds);
+});
+
+test('a lighter load reports an outage after fewer failures', () => {
+  const endings: RequestOutcome[] = ['served', ...Array<RequestOutcome>(15).fill('unavailable')];
+  expect(kindsBrokenByPolls(endings, 50)).not.toContain('safety');
+  expect(kindsBrokenByPolls(endings, 20)).toContain('safety');
+});
+
+function kindsBrokenByPolls(endings: readonly RequestOutcome[], maxInFlight: number) {
   const request = { kind: 'poll', home: 'east', targetRegion: 'east', errno: undefined, ms: 1, sentAt: 1 } as const;
   const load = {
     results: endings.map((outcome) => ({ ...request, outcome })),
+    maxInFlight,
     createdSessions: [],
     stop: async () => undefined,
   };
-  expect(brokenKinds(checkLoad(load, { from: 0, to: 2 }, { region: 'east', when: 'cut' }))).toEqual(kinds);
-});
+  return brokenKinds(checkLoad(load, { from: 0, to: 2 }, { region: 'east', when: 'cut' }));
+}

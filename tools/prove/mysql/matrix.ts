@@ -38,7 +38,7 @@ export const cut: Scenario<MysqlEnvironment> = {
     }
     const interval = { from, to: realClock.now() };
     // A login needs the writer.
-    const promised = { results: load.results.filter(({ home, kind }) => home === writer || kind !== 'login') };
+    const promised = { ...load, results: load.results.filter(({ home, kind }) => home === writer || kind !== 'login') };
     for (const region of regions) {
       const scope = { region, when: 'cut' };
       findings.push(checkNoRejections(load, interval, scope), checkNoOutage(promised, interval, scope));

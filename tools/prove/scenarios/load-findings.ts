@@ -41,8 +41,8 @@ export function checkNoRejections(load: Pick<Load, 'results'>, interval: Interva
 }
 
 /** Checks that no kind of request kept failing. This counts requests, so it holds on a slow host too. */
-export function checkNoOutage(load: Pick<Load, 'results'>, interval: Interval, scope: Scope): Finding {
-  const runs = failureRuns(resultsIn(load, interval, scope));
+export function checkNoOutage(load: Pick<Load, 'results' | 'maxInFlight'>, interval: Interval, scope: Scope): Finding {
+  const runs = failureRuns(resultsIn(load, interval, scope), load.maxInFlight);
   return {
     kind: 'safety',
     what: `consecutive failures of clients of ${scope.region} during "${scope.when}"`,

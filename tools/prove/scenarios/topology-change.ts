@@ -8,7 +8,7 @@ import { findAccountsInSstables } from '../cluster/management.ts';
 import type { TestNode } from '../cluster/plan.ts';
 import { waitForHintDelivery } from '../environment/environment.ts';
 import { expectZero, type Finding, type ScenarioContext, type ScenarioResult, scaled } from '../scenario.ts';
-import { startLoad, summarizeLoad } from '../services/load.ts';
+import { REQUESTS_PER_SECOND, startLoad, summarizeLoad } from '../services/load.ts';
 import { readFinalState } from '../workload/final-state.ts';
 import { runMixedWorkload } from '../workload/mixed.ts';
 import { createAccount } from '../workload/operations.ts';
@@ -23,6 +23,11 @@ const CONCURRENCY = 8;
 const MAX_LAG_MS = 30_000;
 /** Slows the workload by this factor, to leave CPU for starting nodes. */
 const SLOWDOWN_FACTOR = 10;
+/**
+ * The rate per region at a small scale. The full rate alone takes most of two slow cores, and leaves too little for a
+ * repair. The limits on consecutive failures shrink with the rate, so they detect an outage of the same length.
+ */
+const MIN_REQUESTS_PER_SECOND = 4;
 
 /**
  * Creates accounts that are never read, so that read repair cannot hide missing replicas.
@@ -68,7 +73,11 @@ export async function runUnderLoad(
   work: () => Promise<Pick<ScenarioResult, 'tried' | 'findings'>>,
 ): Promise<ScenarioResult> {
   const testbed = await environment.testbed(createRandom(seed));
-  const load = await startLoad(await environment.services(), { regions: environment.regions, name: runName });
+  const load = await startLoad(await environment.services(), {
+    regions: environment.regions,
+    name: runName,
+    requestsPerSecond: scaled(REQUESTS_PER_SECOND, scale, { atLeast: MIN_REQUESTS_PER_SECOND }),
+  });
   const clock = { ...testbed.clock, pause: (ms: number) => testbed.clock.pause(SLOWDOWN_FACTOR * ms) };
   let isWorking = true;
   const from = realClock.now();

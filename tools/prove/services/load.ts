@@ -12,9 +12,10 @@ import { PASSWORD } from './fixtures.ts';
 import type { Services } from './services.ts';
 
 const CLIENTS_PER_REGION = 5;
-const REQUESTS_PER_SECOND = 10;
-/** New requests are skipped while this many are in flight. */
-const MAX_IN_FLIGHT = 50;
+/** The default rate of each region's clients. */
+export const REQUESTS_PER_SECOND = 10;
+/** New requests are skipped while those in flight equal this many seconds of one region's requests. */
+const MAX_IN_FLIGHT_SECONDS = 5;
 /**
  * The share of requests that may fail even when all their dependencies are up, because seven Cassandra nodes overload a
  * two-core host.
@@ -33,6 +34,7 @@ interface LoadResult extends Omit<RequestResult<unknown>, 'value'> {
 
 export interface Load {
   readonly results: readonly LoadResult[];
+  readonly maxInFlight: number;
   /** The sessions that logins created. */
   readonly createdSessions: readonly { readonly storedId: string; readonly region: string; readonly at: number }[];
   stop(): Promise<void>;
@@ -46,19 +48,21 @@ interface LoadUser {
   readonly client: AccountsClient;
 }
 
-/**
- * Creates the users and starts sending requests.
- * @param options `failoverRegion` returns the region that a client switches to after a 503 or a network error. By
- * default, clients do not fail over.
- */
+interface LoadOptions {
+  readonly regions: readonly string[];
+  readonly name: string;
+  /** Per region. */
+  readonly requestsPerSecond?: number;
+  /** Returns the region that a client switches to after a 503 or a network error. @default - clients do not fail over */
+  readonly failoverRegion?: (region: string) => string;
+}
+
+/** Creates the users and starts sending requests. */
 export async function startLoad(
   services: Services,
-  {
-    regions,
-    name,
-    failoverRegion,
-  }: { regions: readonly string[]; name: string; failoverRegion?: (region: string) => string },
+  { regions, name, requestsPerSecond = REQUESTS_PER_SECOND, failoverRegion }: LoadOptions,
 ): Promise<Load> {
+  const maxInFlight = requestsPerSecond * MAX_IN_FLIGHT_SECONDS;
   const results: LoadResult[] = [];
   const createdSessions: { storedId: string; region: string; at: number }[] = [];
   const users = await Promise.all(
@@ -92,14 +96,15 @@ export async function startLoad(
       const user = users[tick % users.length];
       const kind = requestKindAt(tick, users.length);
       tick += 1;
-      if (user === undefined || kind === undefined || inFlight >= MAX_IN_FLIGHT) return;
+      if (user === undefined || kind === undefined || inFlight >= maxInFlight) return;
       const sending = send(user, kind).finally(() => pending.delete(sending));
       pending.add(sending);
     },
-    1000 / (REQUESTS_PER_SECOND * regions.length),
+    1000 / (requestsPerSecond * regions.length),
   );
   return {
     results,
+    maxInFlight,
     createdSessions,
     stop: async () => {
       clearInterval(timer);
@@ -142,7 +147,7 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
  * Finds the longest run of consecutive failures of each kind of request. Its limit is what one stall of a busy host can
  * fail: that kind's share of the requests in flight.
  */
-export function failureRuns(results: readonly LoadResult[]): readonly FailureRun[] {
+export function failureRuns(results: readonly LoadResult[], maxInFlight: number): readonly FailureRun[] {
   const inOrder = results.toSorted((left, right) => left.sentAt - right.sentAt);
   return [...Map.groupBy(inOrder, ({ kind }) => kind)].map(([kind, ofKind]) => {
     let run = 0;
@@ -152,7 +157,7 @@ export function failureRuns(results: readonly LoadResult[]): readonly FailureRun
       length = Math.max(length, run);
     }
     const share = REQUEST_MIX.filter((one) => one === kind).length / REQUEST_MIX.length;
-    return { kind, length, limit: share * MAX_IN_FLIGHT };
+    return { kind, length, limit: share * maxInFlight };
   });
 }
 
