@@ -62,13 +62,19 @@ async function destroy(environment: string, { assembly, yes, dryRun, unlock }: O
   if (!yes && (await promptLine(`Type ${environment} to delete it: `)) !== environment)
     throw new Error(`nothing was deleted, since "${environment}" was not typed`);
   await requireWriterInPrimary(environment, deployed);
-  await lock.assertHeld();
   const stacks = stacksToDelete(sources, deployed);
   const sleepWhileLocked = (ms: number) => sleep(ms).then(lock.assertHeld);
-  const failed = await deleteStacks({ stacks, log: console.log, sleep: sleepWhileLocked, now: Date.now });
+  const failed = await deleteStacks({
+    stacks,
+    log: console.log,
+    sleep: sleepWhileLocked,
+    now: Date.now,
+    assertLockHeld: lock.assertHeld,
+  });
   const remaining = failed.length > 0 ? failed : (await readDeployed(environment, sources)).map(({ name }) => name);
   if (remaining.length > 0)
     throw new Error(`${remaining.length} of ${stacks.length} stacks were not deleted: ${remaining.join(', ')}`);
+  await lock.assertHeld();
   await removeLogGroups(stacks, console.log);
   console.log(`${environment} is deleted`);
   return EXIT_OK;

@@ -25,6 +25,8 @@ interface DeleteOptions {
   readonly sleep: (ms: number) => Promise<void>;
   /** Returns the current time in ms. */
   readonly now: () => number;
+  /** Called before each deletion. If it throws, no further deletion starts. @default - no check */
+  readonly assertLockHeld?: (() => Promise<void>) | undefined;
 }
 
 interface StackDeletion {
@@ -45,7 +47,8 @@ interface StackDeletion {
  * Deletes stacks in reverse dependency order, independent stacks in parallel.
  * @returns the names of the stacks that were not deleted. The reasons are logged.
  */
-export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): Promise<readonly string[]> {
+export async function deleteStacks(options: DeleteOptions): Promise<readonly string[]> {
+  const { stacks, log, sleep, now } = options;
   const clients = new Map(stacks.map(({ region }) => [region, new CloudFormationClient({ region })]));
   const deletions: StackDeletion[] = stacks.map((stack) => ({
     stack,
@@ -66,7 +69,7 @@ export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): 
       const startable = deletions.filter(
         (deletion) => deletion.state === 'waiting' && hasNoDependents(deletion, deletions),
       );
-      await Promise.all(startable.map((deletion) => startDeletion(deletion, clientOf(deletion), { log, now, sleep })));
+      await Promise.all(startable.map((deletion) => startDeletion(deletion, clientOf(deletion), options)));
       const deleting = deletions.filter(({ state }) => state === 'going');
       if (startable.length === 0 && deleting.length === 0) break;
       await Promise.all(deleting.map((deletion) => pollDeletion(deletion, clientOf(deletion), { log, now })));
@@ -94,7 +97,7 @@ type LogOptions = Pick<DeleteOptions, 'log' | 'now'>;
 async function startDeletion(
   deletion: StackDeletion,
   client: CloudFormationClient,
-  { log, now, sleep }: LogOptions & Pick<DeleteOptions, 'sleep'>,
+  { log, now, sleep, assertLockHeld }: DeleteOptions,
 ): Promise<void> {
   const { name } = deletion.stack;
   const deployed = await describeStack(client, name);
@@ -104,7 +107,10 @@ async function startDeletion(
     return;
   }
   if (deletion.attempts === 0) deletion.firstRequestedAt = now();
+  await assertLockHeld?.();
   await removeGuardDutyResources(deletion.stack, { cloudFormation: client, log, sleep });
+  // That can take minutes.
+  await assertLockHeld?.();
   deletion.arn = deployed.arn;
   deletion.lastRequestedAt = now();
   deletion.attempts += 1;

@@ -66,3 +66,14 @@ test('after three failures, a stack and its dependencies remain and all other st
   expect(server.asked('small-us-east-1-network')).toBe(0);
   expect(server.asked('small-us-west-2-network')).toBe(1);
 });
+
+test('once the lock is lost, the next stack is not deleted', async () => {
+  server = await serveFailing({}, REASON);
+  process.env['AWS_ENDPOINT_URL'] = server.url;
+  const eastStacks = stacks.filter(({ region }) => region === 'us-east-1');
+  const assertLockHeld = async () => {
+    if (server.asked('small-us-east-1-services') > 0) throw new Error('the lock was taken over');
+  };
+  await expect(runDeletion(eastStacks, assertLockHeld)).rejects.toThrow('the lock was taken over');
+  expect(server.asked(DATA)).toBe(0);
+});

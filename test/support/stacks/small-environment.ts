@@ -15,12 +15,12 @@ export const SMALL: Readonly<Record<string, Build>> = {
 };
 
 /** Deletes stacks in-process with a fake clock. */
-export async function runDeletion(stacks: readonly AssembledStack[]) {
+export async function runDeletion(stacks: readonly AssembledStack[], assertLockHeld?: () => Promise<void>) {
   const told: string[] = [];
   const slept: number[] = [];
   const log = (line: string) => void told.push(line);
   const now = () => slept.reduce((sum, ms) => sum + ms, 0);
-  const left = await deleteStacks({ stacks, log, sleep: async (ms) => void slept.push(ms), now });
+  const left = await deleteStacks({ stacks, log, sleep: async (ms) => void slept.push(ms), now, assertLockHeld });
   return { left, told, slept };
 }
 
