@@ -78,6 +78,7 @@ export async function runDeployCommand(
       if (isClustered) services.requireTunnels();
       lockRequest = acquireLock(name, { region, takeOver: options.unlock === true, signal: interruption.signal });
       await lockRequest;
+      interruption.signal.throwIfAborted();
     }
     return deployOrRollBack({ environment, options, services, reporter, workFolder, assertLockHeld });
   };

@@ -154,7 +154,8 @@ test("destroy spares another app's stack of the same name", async () => {
 test.each(['deploy', 'destroy'])(
   '%s stops and unlocks if it is interrupted while it takes the lock',
   async (command) => {
-    const { operations, call } = project.account;
+    const { operations, call, calls } = project.account;
+    const earlierCallCount = calls.length;
     const child = spawn(process.execPath, ['bin/picl-idp.cjs', command, 'dev', '--yes'], {
       cwd: project.root,
       env: project.env,
@@ -171,7 +172,9 @@ test.each(['deploy', 'destroy'])(
     operations['ssm:DeleteParameter'] = () => sleep(3000, undefined);
     expect(await once(child, 'exit')).toEqual([1, null]);
     delete operations['ssm:DeleteParameter'];
-    expect(project.account.calls.filter(({ operation }) => operation === 'DeleteStack')).toEqual([]);
+    const called = calls.slice(earlierCallCount).map(({ operation }) => operation);
+    const writes = called.filter((operation) => !/^(Get|Describe|List|Head)/.test(operation));
+    expect(new Set(writes)).toEqual(new Set(['PutParameter', 'DeleteParameter']));
     await expect(call('us-east-1', 'ssm:GetParameter', LOCK)).rejects.toThrow('not found');
   },
 );
