@@ -60,7 +60,7 @@ export interface DeadlineOptions {
 /**
  * Repeats `check` until it returns something other than undefined. Unlike `poll`, this gives up only after an attempt
  * that began past the deadline: if a slow attempt spans the deadline and finds nothing, one more follows.
- * @returns the value, or undefined if there was none in time.
+ * @returns the value, or undefined if the last attempt found none.
  */
 export async function pollUntil<Result>(
   { endsAt, pollEveryMs, now }: DeadlineOptions,

@@ -144,11 +144,11 @@ export class RequestScheduler {
   #drainQueue(queue: Set<Call>): boolean {
     for (const call of queue) {
       if (this.#inFlight.size >= this.#options.connections) return false;
-      this.#forgetTriedAddressesIfNoneRemains(call);
+      this.#allowTriedAddressesIfNoOthers(call);
       // A non-idempotent request cannot be retried, so it needs an address that has responded recently.
       const needsRecentResponse = !call.request.idempotent;
       const address = this.#addresses.choose(call.triedAddresses, needsRecentResponse);
-      // The call has to wait for a probe or a DNS lookup.
+      // Without an address, the call waits for a probe or a DNS lookup.
       if (address === undefined) return false;
       this.#startAttempt(call, address);
       queue.delete(call);
@@ -156,8 +156,8 @@ export class RequestScheduler {
     return true;
   }
 
-  /** DNS may have removed all untried addresses since a call was requeued. It may then use the tried ones again. */
-  #forgetTriedAddressesIfNoneRemains({ triedAddresses }: Call): void {
+  /** If DNS has removed every untried address since a call was requeued, lets the call reuse the tried ones. */
+  #allowTriedAddressesIfNoOthers({ triedAddresses }: Call): void {
     if (triedAddresses.length > 0 && !this.#addresses.hasOther(triedAddresses)) triedAddresses.length = 0;
   }
 

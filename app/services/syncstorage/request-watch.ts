@@ -24,7 +24,7 @@ declare module 'fastify' {
 }
 
 export interface RequestEnd {
-  /** Fails work that is still in progress, such as reading the body. After a normal response there is none. */
+  /** The error for unfinished work, such as reading the body. It goes unused after a normal response. */
   readonly errorIfUnfinished: StorageRefused;
 }
 
@@ -57,6 +57,7 @@ export function watchUntilEnded(
   // Also watch the socket, because a pipelined response that was never assigned the socket does not emit `close`.
   socket.on('close', onClose);
   response.on('timeout', () => {
+    // The client is not at fault while the request waits for this server.
     if (user.slot?.isWaiting() !== true) return;
     if (!response.headersSent) response.setHeader('connection', 'close');
     abortRequest(reply, unavailable(`the client sent or read nothing for ${STALLED_MS / 1000} s`), report);

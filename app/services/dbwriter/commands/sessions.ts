@@ -144,10 +144,11 @@ export async function completePendingSession(
   { request, isRetry }: { readonly request: RequestContext; readonly isRetry: boolean },
 ): Promise<boolean> {
   const { store, now } = context;
-  const { kind, storedId, sealedHawkKey, payload: service } = token;
+  const { kind, storedId, sealedHawkKey } = token;
   const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
   if (existing === undefined) {
-    const events = await prepareSignIn(context, account, { service: service ?? undefined, request });
+    const service = token.payload ?? undefined;
+    const events = await prepareSignIn(context, account, { service, request });
     // A session may change security settings only shortly after its `createdAt` (see `isRecentSignIn`). Count from now,
     // not from the password, so that a user who was slow to find their last backup code can still create new ones.
     const credential = { storedId, sealedHawkKey, createdAt: now(), clientId: null, scope: null };
