@@ -66,6 +66,7 @@ test.each<[string, RequestOutcome[], FindingKind[]]>([
 
 test('a lighter load reports an outage after fewer failures', () => {
   const endings: RequestOutcome[] = ['served', ...Array<RequestOutcome>(15).fill('unavailable')];
+  // Polls are 70 % of the requests, so the limits are 35 and 14.
   expect(kindsBrokenByPolls(endings, 50)).not.toContain('safety');
   expect(kindsBrokenByPolls(endings, 20)).toContain('safety');
 });

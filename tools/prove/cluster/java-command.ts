@@ -8,11 +8,12 @@ import { QUICK_START } from '../../../app/cassandra/node/configuration/java-argu
  */
 const TIMER_SLACK_NS = 500_000;
 
-/** These save CPU time and shorten no delay, so nodes with production's delays get them too. */
+/** These flags save CPU time without changing Cassandra's delays, so every node gets them. */
 const QUICK_JVM_FLAGS = QUICK_START.filter((flag) => flag.startsWith('-XX:'));
 
 /** Each program replaces itself with the next, so the spawned process is the JVM. */
 export function javaCommand({ folder, argumentsFile }: { folder: string; argumentsFile: string }): string[] {
+  // The last `sh` becomes the script's `$0`.
   const withTimerSlack = ['sh', '-c', `echo ${TIMER_SLACK_NS} > /proc/self/timerslack_ns && exec "$@"`, 'sh'];
   const killedWithSupervisor = ['setpriv', '--pdeathsig', 'KILL'];
   return [

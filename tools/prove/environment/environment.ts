@@ -74,7 +74,9 @@ const POLL_MS = 500;
 const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 const MAX_PING_ATTEMPTS = 3;
 
-type ScenarioEnvironmentOptions = Pick<NodeKillerOptions, 'killsMax'> & { readonly cluster: TestCluster };
+interface ScenarioEnvironmentOptions extends Pick<NodeKillerOptions, 'killsMax'> {
+  readonly cluster: TestCluster;
+}
 
 export async function openEnvironment({
   cluster,

@@ -23,10 +23,7 @@ const CONCURRENCY = 8;
 const MAX_LAG_MS = 30_000;
 /** Slows the workload by this factor, to leave CPU for starting nodes. */
 const SLOWDOWN_FACTOR = 10;
-/**
- * The rate per region at a small scale. The full rate alone takes most of two slow cores, and leaves too little for a
- * repair. The limits on consecutive failures shrink with the rate, so they detect an outage of the same length.
- */
+/** The rate per region in a small run. The full rate leaves two slow cores too little CPU time for a repair. */
 const MIN_REQUESTS_PER_SECOND = 4;
 
 /**

@@ -14,7 +14,7 @@ import type { Services } from './services.ts';
 const CLIENTS_PER_REGION = 5;
 /** The default rate of each region's clients. */
 export const REQUESTS_PER_SECOND = 10;
-/** New requests are skipped while those in flight equal this many seconds of one region's requests. */
+/** The in-flight limit is one region's rate times this duration. At the limit, new requests are skipped. */
 const MAX_IN_FLIGHT_SECONDS = 5;
 /**
  * The share of requests that may fail even when all their dependencies are up, because seven Cassandra nodes overload a
@@ -51,7 +51,7 @@ interface LoadUser {
 interface LoadOptions {
   readonly regions: readonly string[];
   readonly name: string;
-  /** Per region. */
+  /** Per region. @default REQUESTS_PER_SECOND */
   readonly requestsPerSecond?: number;
   /** Returns the region that a client switches to after a 503 or a network error. @default - clients do not fail over */
   readonly failoverRegion?: (region: string) => string;
@@ -145,7 +145,8 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
 
 /**
  * Finds the longest run of consecutive failures of each kind of request. Its limit is what one stall of a busy host can
- * fail: that kind's share of the requests in flight.
+ * fail: that kind's share of the requests in flight. So at any rate, an outage shorter than `MAX_IN_FLIGHT_SECONDS` is
+ * tolerated. A longer one is certain to be found once it includes the next request of that kind.
  */
 export function failureRuns(results: readonly LoadResult[], maxInFlight: number): readonly FailureRun[] {
   const inOrder = results.toSorted((left, right) => left.sentAt - right.sentAt);
