@@ -48,12 +48,15 @@ export const LANES: Readonly<Record<Lane, LaneDescription>> = {
 export const NOT_QUICK = {
   tools: ['test/tools/*.test.ts', 'test/tools/{bench,loadtest,prove,rehearse,trial}/**', 'test/app/loadtest/**'],
   slow: [
-    // These try many generated cases, or fill accounts to their limits.
+    // These try many generated cases, or fill accounts and ports to their limits.
     'test/e2e/interrupted/embedded.test.ts',
     'test/app/box/backups/scheduler.test.ts',
+    'test/app/platform/main-port.test.ts',
+    'test/app/services/dbwriter/restores.test.ts',
     'test/app/services/webhead/fuzz.test.ts',
     'test/app/storage/credentials.test.ts',
     // These synthesize or compare many versions of an environment.
+    'test/cli/cost-table.test.ts',
     'test/cli/review/changes.test.ts',
     'test/cli/review/operator-steps.test.ts',
     'test/lib/cdk/library.test.ts',
@@ -64,6 +67,8 @@ export const NOT_QUICK = {
     'test/app/cli/firefox.test.ts',
     'test/cli/escrow/escrow.test.ts',
     'test/releases/user-data.test.ts',
+    // This type-checks the construct library.
+    'test/docs/examples.test.ts',
   ],
 } as const;
 
