@@ -56,7 +56,7 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
   const request = { parameters, environment };
   const config = loadBoxConfig(request, startedBy);
   const preparation = await prepareStart(config);
-  const { effectiveConfig, certificate, ports, isStoragePortTaken, storageHistory } = preparation;
+  const { effectiveConfig, certificate, ports, isStoragePortTaken, replacedPorts, storageHistory } = preparation;
 
   const output = await openOutput(config.BOX_DATA_FOLDER);
   logPreparation(config, preparation, output.log);
@@ -78,7 +78,7 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
   const { plan, backups, admin, mysqlUsersByNode } = await startServices(context);
 
   const storageBefore = { ...storageHistory, usersByNode: mysqlUsersByNode ?? storageHistory.usersByNode };
-  const startupState = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
+  const startupState = { ...plan, isStoragePortTaken, replacedPorts, storageBefore, ports };
   // The warnings are about what the operator has set, so they get `config` and not `effectiveConfig`.
   for (const warning of startWarnings(request, config, startupState)) output.log.warn(warning);
 

@@ -8,7 +8,7 @@
 import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
 import { localUrlHost } from '../platform/addresses.ts';
 import type { BoxConfig } from './config.ts';
-import { LOOPBACK } from './listening.ts';
+import { LOOPBACK, usesOwnPort } from './listening.ts';
 import { NO_PORT, type RequestedPort } from './ports.ts';
 import type { StorageHistory } from './storage-history.ts';
 
@@ -30,7 +30,7 @@ type PreviousState = Omit<StorageHistory, 'usersByNode'>;
 export function storagePort(config: BoxConfig, history: PreviousState): RequestedPort | undefined {
   if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isStorageEnabled(config, history)))
     return undefined;
-  return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? productionPort : developmentPort)(config, history);
+  return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? defaultPort(config) : developmentPort(config, history));
 }
 
 function isStorageEnabled(
@@ -44,12 +44,11 @@ function isStorageEnabled(
   return !hasNodes && isNodeAddress(tokenUrl);
 }
 
-/**
- * Requires the default port if the box already holds Sync data or BOX_STORAGE_URL is set. Otherwise the port is used
- * only if it is free.
- */
-function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: PreviousState): RequestedPort {
-  return url !== undefined || hasRecords ? DEFAULT_STORAGE_PORT : { ifFree: DEFAULT_STORAGE_PORT };
+/** Requires the default port only if BOX_STORAGE_URL names it. Otherwise it serves only older proxy rules. */
+function defaultPort(config: BoxConfig): RequestedPort {
+  const { BOX_STORAGE_URL: url } = config;
+  const isAdvertised = url !== undefined && usesOwnPort(config, url, DEFAULT_STORAGE_PORT);
+  return isAdvertised ? DEFAULT_STORAGE_PORT : { preferred: DEFAULT_STORAGE_PORT };
 }
 
 /**
@@ -57,13 +56,16 @@ function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: Pre
  * contains the port. Without a previous port, a secret for the default node shows that an older release assigned users
  * to the default port, so that port is requested.
  */
-function developmentPort(config: BoxConfig, { nodeSecrets, addresses }: PreviousState): RequestedPort {
+function developmentPort(config: BoxConfig, { nodeSecrets, addresses, hasRecords }: PreviousState): RequestedPort {
   const usesRandomPorts = config.BOX_PORT === 0;
-  if (config.BOX_STORAGE_URL !== undefined) return usesRandomPorts ? 0 : DEFAULT_STORAGE_PORT;
+  if (config.BOX_STORAGE_URL !== undefined) return usesRandomPorts ? 0 : defaultPort(config);
   const lastUsedPort = addresses.flatMap((address) => loopbackPort(address) ?? []).at(-1);
-  if (lastUsedPort !== undefined) return { ifFree: lastUsedPort };
   const usedDefaultNode = nodeSecrets.kind === 'listed' && DEFAULT_STORAGE_NODE in nodeSecrets.nodes;
-  return usesRandomPorts && !usedDefaultNode ? 0 : { ifFree: DEFAULT_STORAGE_PORT };
+  if (lastUsedPort === undefined && usesRandomPorts && !usedDefaultNode) return 0;
+  const port = lastUsedPort ?? DEFAULT_STORAGE_PORT;
+  // With BOX_URL, users are sent to the port only if another storage server there may already have their data.
+  const isAdvertised = config.BOX_URL === undefined || (usedDefaultNode && !hasRecords);
+  return isAdvertised ? { ifFree: port } : { preferred: port };
 }
 
 function loopbackUrl(port: number): string {
@@ -87,7 +89,7 @@ export function withFallbackStorageNode(
   allocatedPort: number,
 ): BoxConfig {
   const isTaken = allocatedPort === NO_PORT && typeof requested === 'object' && 'ifFree' in requested;
-  return isTaken && !config.BOX_PRODUCTION ? { ...config, BOX_STORAGE_NODE: loopbackUrl(requested.ifFree) } : config;
+  return isTaken ? { ...config, BOX_STORAGE_NODE: loopbackUrl(requested.ifFree) } : config;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Defaults for the listen address and the number of trusted reverse proxies of a box (the single-host deployment). */
+/** How clients reach a box (the single-host deployment): its listen address, ports and trusted reverse proxies. */
 
 import type { BoxConfig } from './config.ts';
 
@@ -12,4 +12,11 @@ export function listenHostOf({ BOX_LISTEN_HOST: host = LOOPBACK }: BoxConfig): s
 /** Defaults to one TLS-terminating proxy in production and none in development. */
 export function trustedProxyCount({ BOX_PROXIES: proxies, BOX_PRODUCTION: production }: BoxConfig): number {
   return proxies ?? (production ? 1 : 0);
+}
+
+/** Whether the public URL of the token server or storage names that service's own port, and so bypasses the main port. */
+export function usesOwnPort(config: BoxConfig, url: string, ownPort: number): boolean {
+  const { origin, port } = new URL(url);
+  const leadsToMainPort = ownPort === config.BOX_PORT || origin === URL.parse(config.BOX_PUBLIC_URL ?? '')?.origin;
+  return Number(port) === ownPort && !leadsToMainPort;
 }

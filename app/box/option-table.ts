@@ -177,7 +177,7 @@ export const BOX_OPTIONS = {
   ),
   BOX_STORAGE_PORT: option(
     '--storage-port <number>',
-    'own port of the built-in storage service (default: 8000; the service is disabled if that port is in use)',
+    'own port of the built-in storage service (default: 8000 if it is free)',
     port.optional(),
   ),
   BOX_STORAGE_URL: option(

@@ -30,8 +30,15 @@ export class PortTaken extends Error {
   override readonly name = 'PortTaken';
 }
 
-/** An exact port, 0 for any free port, the first free port starting at `from`, or an optional port (`ifFree`). */
-export type RequestedPort = number | { readonly from: number } | { readonly ifFree: number };
+export type RequestedPort =
+  /** Exactly this port, or any free port for 0. */
+  | number
+  /** The first free port from this one upwards. */
+  | { readonly from: number }
+  /** This port, or none. */
+  | { readonly ifFree: number }
+  /** This port, or any free port. */
+  | { readonly preferred: number };
 
 const MAX_BIND_ATTEMPTS = 50;
 /**
@@ -58,7 +65,9 @@ export async function findPorts<Name extends string>(
     const allocated: [string, number][] = [];
     for (const [name, request] of Object.entries<RequestedPort | undefined>(requests)) {
       const host = hosts?.[name as Name] ?? LOOPBACK;
-      const server = await bindRequested(request, host);
+      // A preference gives way to another service that needs exactly that port.
+      const givesWay = isPreference(request) && Object.values(requests).includes(request.preferred);
+      const server = await bindRequested(givesWay ? 0 : request, host);
       if (server !== undefined) boundServers.push(server);
       const address = server?.address();
       allocated.push([name, typeof address === 'object' ? (address?.port ?? NO_PORT) : NO_PORT]);
@@ -69,10 +78,22 @@ export async function findPorts<Name extends string>(
   }
 }
 
+function isPreference(request: RequestedPort | undefined): request is { readonly preferred: number } {
+  return typeof request === 'object' && 'preferred' in request;
+}
+
+/** Returns the request's first choice, if `findPorts` has replaced it because another program uses it. */
+export function replacedPort(request: RequestedPort | undefined, found: BoxPorts): number | undefined {
+  if (typeof request !== 'object' || 'ifFree' in request) return undefined;
+  const firstChoice = isPreference(request) ? request.preferred : request.from;
+  return Object.values(found).includes(firstChoice) ? undefined : firstChoice;
+}
+
 async function bindRequested(request: RequestedPort | undefined, host: string): Promise<Server | undefined> {
   if (request === undefined) return undefined;
   if (request === 0) return bindRandom(host);
   if (typeof request === 'number') return bindWithRetry(request, host);
+  if (isPreference(request)) return bindWithRetry(request.preferred, host).catch(() => bindRandom(host));
   return 'from' in request
     ? bindNextFree(request.from, host)
     : bindWithRetry(request.ifFree, host).catch(() => undefined);

@@ -20,9 +20,10 @@ import { type BoxConfig, hasSeparateProcesses, storeKindOf } from './config.ts';
 import { checkData, checkSchemas, readFolderContents } from './data-checks.ts';
 import { DataFolderInvalid, ensureStorageNodeSecret, type OpenedDataFolder, openDataFolder } from './data-folder.ts';
 import { bindFolderToAccounts } from './external-accounts.ts';
-import { listenHostOf } from './listening.ts';
+import { listenHostOf, usesOwnPort } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { type BoxPorts, findPorts, NO_PORT, type RequestedPort } from './ports.ts';
+import { type BoxPorts, findPorts, NO_PORT, type RequestedPort, replacedPort } from './ports.ts';
+import type { ReplacedPorts } from './start-warnings.ts';
 import { readStorageHistory, type StorageHistory } from './storage-history.ts';
 
 const ANY_FREE_PORT = 0;
@@ -42,6 +43,7 @@ export interface Preparation {
   readonly ports: AllPorts;
   /** Whether the built-in storage service cannot run because another program uses its port. */
   readonly isStoragePortTaken: boolean;
+  readonly replacedPorts: ReplacedPorts;
   readonly storageHistory: StorageHistory;
   /** Under sudo, gives the files that were created during this run to the owner of the data folder. */
   readonly chownNewFiles: () => void;
@@ -101,6 +103,10 @@ export async function prepareStart(config: BoxConfig): Promise<Preparation> {
     certificate,
     ports,
     isStoragePortTaken,
+    replacedPorts: {
+      tokenserver: replacedPort(portRequests.tokenserver, ports),
+      syncstorage: replacedPort(portRequests.syncstorage, ports),
+    },
     storageHistory,
     chownNewFiles,
   };
@@ -145,13 +151,15 @@ function requestedPorts(
   };
 }
 
-function tokenServerPort(config: BoxConfig): RequestedPort {
+export function tokenServerPort(config: BoxConfig): RequestedPort {
   if (config.BOX_TOKEN_PORT !== undefined) return config.BOX_TOKEN_PORT;
   if (config.BOX_PORT === ANY_FREE_PORT) return ANY_FREE_PORT;
   // Prefer the same port on every start, because browsers remember the URL.
   const preferredPort = Math.max(config.BOX_PORT, config.BOX_MAIL_PORT) + 1;
-  // In production with BOX_URL, no other port will do, because the reverse proxy's configuration contains this one.
-  if (config.BOX_PRODUCTION && config.BOX_URL !== undefined) return preferredPort;
-  // Otherwise, take the first free port from there upwards.
+  // A plain HTTP URL with this port sends browsers straight to it. An https URL belongs to a proxy.
+  const { BOX_TOKEN_URL: url } = config;
+  if (url?.startsWith('http:') && usesOwnPort(config, url, preferredPort)) return preferredPort;
+  // In production with BOX_URL, the port serves only older proxy rules, which would not find the next one either.
+  if (config.BOX_PRODUCTION && config.BOX_URL !== undefined) return { preferred: preferredPort };
   return { from: preferredPort };
 }

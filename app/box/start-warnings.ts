@@ -15,16 +15,22 @@ import {
   usesEnvironmentVariables,
   withOptionNames,
 } from './options.ts';
-import { NO_PORT } from './ports.ts';
+import { type BoxPorts, NO_PORT } from './ports.ts';
 import type { BoxPlan } from './roles.ts';
 import type { StorageHistory } from './storage-history.ts';
+
+/** The default port of each service that listens elsewhere, because another program uses that port. */
+export interface ReplacedPorts {
+  readonly tokenserver?: number | undefined;
+  readonly syncstorage?: number | undefined;
+}
 
 /** The URLs and ports that the box ended up with, and the state of its storage before this start. */
 interface StartupState extends Pick<BoxPlan, 'publicUrl' | 'tokenEndpoint' | 'storageNode'> {
   /** Whether the storage service could not start because its port is in use. */
   readonly isStoragePortTaken: boolean;
-  /** The port of the storage service, or `NO_PORT` if it is disabled. */
-  readonly storagePort: number;
+  readonly ports: Pick<BoxPorts, 'webhead' | 'syncstorage'>;
+  readonly replacedPorts: ReplacedPorts;
   readonly storageBefore: Pick<StorageHistory, 'hasRecords' | 'addresses' | 'usersByNode'>;
 }
 
@@ -59,7 +65,12 @@ function collectWarnings(config: BoxConfig, state: StartupState): readonly strin
       "BOX_LISTEN_HOST: anyone who can reach this host can read all email in the mail sink and reset any user's password",
     );
   if (tokenEndpoint === undefined) warnings.push(...noTokenServerWarnings(config));
-  else warnings.push(...storageWarnings(config, state), ...lostDataWarnings(state));
+  else
+    warnings.push(
+      ...replacedPortWarnings(config, state),
+      ...storageWarnings(config, state),
+      ...lostDataWarnings(state),
+    );
   return warnings;
 }
 
@@ -90,19 +101,29 @@ function noTokenServerWarnings(config: BoxConfig): readonly string[] {
   ];
 }
 
+function replacedPortWarnings(config: BoxConfig, { replacedPorts, ports }: StartupState): readonly string[] {
+  const { tokenserver, syncstorage } = replacedPorts;
+  const advice = (port: number, paths: string) =>
+    `another program is using port ${port}, which this server does not need; if an older proxy rule sends ${paths} there, point it at the main port, ${ports.webhead}`;
+  const warnings: string[] = [];
+  // Without a public URL, there is no proxy: the box advertises the port that it has found.
+  if (tokenserver !== undefined && config.BOX_TOKEN_URL !== undefined)
+    warnings.push(`BOX_TOKEN_PORT: ${advice(tokenserver, '/1.0/*')}`);
+  if (syncstorage !== undefined) warnings.push(`BOX_STORAGE_PORT: ${advice(syncstorage, '/1.5/*')}`);
+  return warnings;
+}
+
 /** Warns if users cannot reach the storage service. */
 function storageWarnings(config: BoxConfig, state: StartupState): readonly string[] {
   const { publicUrl, tokenEndpoint = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = state;
   const hasRemoteUsers = ![publicUrl, tokenEndpoint].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
-  const consequence =
-    node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
   const fix = storageBefore.hasRecords
     ? 'stop that program and restart the box, which holds the data'
     : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage server';
   const warnings: string[] = [];
   if (isStoragePortTaken)
     warnings.push(
-      `BOX_STORAGE_PORT: another program is using the port of the storage service, so ${consequence}; ${fix}`,
+      `BOX_STORAGE_PORT: another program is using the port of the storage service, so users are sent to that program for their data, at ${node}; ${fix}`,
     );
   if (hasRemoteUsers && config.BOX_STORAGE_NODE === undefined && node !== undefined && isLoopbackUrl(node))
     warnings.push(`BOX_STORAGE_URL: is missing, so remote users are sent to the loopback URL ${node} for their data`);
@@ -110,8 +131,8 @@ function storageWarnings(config: BoxConfig, state: StartupState): readonly strin
 }
 
 /** Warns if a new, empty storage service has taken over the address of an external one. */
-function lostDataWarnings({ storagePort, storageBefore, storageNode }: StartupState): readonly string[] {
-  if (storagePort === NO_PORT) return [];
+function lostDataWarnings({ ports, storageBefore, storageNode }: StartupState): readonly string[] {
+  if (ports.syncstorage === NO_PORT) return [];
   const isTakenOver = !storageBefore.hasRecords && storageNode === DEFAULT_STORAGE_NODE;
   const hasUsers = (storageBefore.usersByNode.get(DEFAULT_STORAGE_NODE) ?? 0) > 0;
   if (!isTakenOver || !hasUsers) return [];

@@ -31,6 +31,9 @@ describe('in development', () => {
     ['a new box uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
     ['a new box with --port 0 uses any free port', ['--port', '0'], NEW, 0],
     ['--storage-port sets the port', ['--storage-port', '8001'], NEW, 8001],
+    ['--url only prefers port 8000', ['--url', URL], NEW, { preferred: 8000 }],
+    ['--url only prefers the previous port', ['--url', URL], historyOf([TAKEN], [TAKEN]), { preferred: 4711 }],
+    ['--url keeps an external server on port 8000', ['--url', URL], historyOf([DEFAULT_NODE]), { ifFree: 8000 }],
     ['--storage-url requires port 8000', ['--storage-url', 'http://192.168.1.9:8000'], NEW, 8000],
     ['--storage-node disables the service', ['--storage-node', 'http://127.0.0.1:5000'], NEW, undefined],
     [
@@ -98,7 +101,14 @@ describe('in development', () => {
 describe('in production', () => {
   const others = historyOf(['https://storage.example.org']);
   test.each<[string, readonly string[], StorageHistory, unknown]>([
-    ['a box without nodes uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
+    ['a box without nodes prefers port 8000', [], NEW, { preferred: 8000 }],
+    ['a --storage-url with port 8000 requires it', ['--storage-url', `${URL}:8000`], NEW, 8000],
+    [
+      'a proxy for all services may have port 8000',
+      ['--url', `${URL}:8000`, '--storage-url', `${URL}:8000`],
+      NEW,
+      { preferred: 8000 },
+    ],
     ['operator-added nodes disable the service', [], others, undefined],
     [
       'operator-added nodes disable the service even with --storage-port, which the templates always set',
@@ -106,10 +116,19 @@ describe('in production', () => {
       others,
       undefined,
     ],
-    ['--storage-url enables the service alongside operator-added nodes', ['--storage-url', URL], others, 8000],
+    [
+      '--storage-url enables the service alongside operator-added nodes',
+      ['--storage-url', URL],
+      others,
+      { preferred: 8000 },
+    ],
     ['an external node at the token server URL disables the service', [], historyOf([URL]), undefined],
-    // Failing to start is better than making the users' data unreachable.
-    ['a box with Sync data requires port 8000', [], historyOf([URL, 'https://storage.example.org'], [URL]), 8000],
+    [
+      'a box with Sync data keeps the service',
+      [],
+      historyOf([URL, 'https://storage.example.org'], [URL]),
+      { preferred: 8000 },
+    ],
     ['--storage-node disables the service', ['--storage-node', 'https://s.example.org'], NEW, undefined],
     [
       'a token server URL that is too long for a node disables the service',

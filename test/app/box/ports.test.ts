@@ -1,7 +1,9 @@
 /** Ports that are found for processes which bind them later. */
 
 import { expect, test } from '@jest/globals';
+import { loadBoxConfig } from '../../../app/box/options.ts';
 import { findPorts } from '../../../app/box/ports.ts';
+import { tokenServerPort } from '../../../app/box/prepare-start.ts';
 
 test('a free port is below the ephemeral range, and is not found again while its process starts', async () => {
   const ports: number[] = [];
@@ -9,4 +11,25 @@ test('a free port is below the ephemeral range, and is not found again while its
   while (ports.length < 300) ports.push((await findPorts({ one: 0 })).one);
   expect(Math.max(...ports)).toBeLessThan(32_768);
   if (process.platform === 'linux') expect(new Set(ports).size).toBe(300);
+});
+
+test('a preferred port is used if it is free, unless another service needs it', async () => {
+  const { free } = await findPorts({ free: 0 });
+  expect(await findPorts({ storage: { preferred: free } })).toEqual({ storage: free });
+  const { storage, metrics } = await findPorts({ storage: { preferred: free }, metrics: free });
+  expect(metrics).toBe(free);
+  expect([0, free]).not.toContain(storage);
+});
+
+const PRODUCTION = ['--production', '--no-mail', '--url', 'https://sync.example.org'];
+
+test.each<[string[], unknown]>([
+  [[], { from: 9002 }],
+  [PRODUCTION, { preferred: 9002 }],
+  [[...PRODUCTION, '--token-port', '9002'], 9002],
+  [['--token-url', 'http://192.168.1.9:9002'], 9002],
+  [['--token-url', 'https://tokens.example.org:9002'], { from: 9002 }],
+  [['--url', 'http://localhost:9002'], { from: 9002 }],
+])('with %j, the token server requests port %j', (parameters, request) => {
+  expect(tokenServerPort(loadBoxConfig({ parameters, environment: {} }))).toEqual(request);
 });

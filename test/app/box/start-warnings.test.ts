@@ -37,7 +37,11 @@ function warningsOf(
     tokenEndpoint: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
     storageNode: resolveStorageNode(config, isStoragePortTaken ? 0 : 8000),
     isStoragePortTaken,
-    storagePort: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
+    ports: {
+      webhead: 9000,
+      syncstorage: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
+    },
+    replacedPorts: {},
     storageBefore: before,
   });
   for (const warning of warnings) expect(warning).toMatch(/^(--[a-z-]+|BOX_[A-Z_]+): .{20}/);
@@ -83,12 +87,9 @@ test.each([
   [['--listen', '192.168.1.9', '--smtp', 'localhost', '--storage-url', 'http://192.168.1.9:8000']],
 ])('%j produces no warnings', (parameters) => expect(warnedSettings(parameters)).toEqual([]));
 
-test.each([
-  [[], 'users are sent to that program for their data, at http://127.0.0.1:8000'],
-  [[...PRODUCTION, '--token-url', 'https://tokens.example.org'], 'users cannot sync yet'],
-])('%j explains the consequence of a busy storage port', (parameters, meaning) => {
-  expect(warningsOf({ parameters, environment: {} }, { isStoragePortTaken: true })).toEqual([
-    expect.stringMatching(new RegExp(`^--storage-port: .*${meaning}`)),
+test('a development box explains the consequence of a busy storage port', () => {
+  expect(warningsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true })).toEqual([
+    expect.stringMatching(/^--storage-port: .*users are sent to that program for their data, at http:..127.0.0.1:8000/),
   ]);
 });
 
