@@ -7,7 +7,7 @@ import * as z from 'zod';
 import type { SignUpPolicy } from '../domain/assignments/admission.ts';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
-import { httpUrl } from '../platform/config.ts';
+import { pastedUrl } from '../platform/config.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret, secretFilePath } from '../platform/secrets.ts';
 import { type DataFolder, DataFolderInvalid } from './data-folder.ts';
@@ -30,12 +30,15 @@ const MOZILLA: AccountsService = {
 export const MOZILLA_USERS_HOST = new URL(MOZILLA.apiUrl).host;
 
 function isMozilla(text: string): boolean {
-  return text.toLowerCase() === MOZILLA_ACCOUNTS || Object.values(MOZILLA).includes(URL.parse(text)?.origin);
+  return (
+    text.toLowerCase().replace(/\/+$/, '') === MOZILLA_ACCOUNTS ||
+    Object.values(MOZILLA).includes(URL.parse(text)?.origin)
+  );
 }
 
 /** Anyone on the path of plain HTTP could replace the keys, and then sync as any user. */
 function isSecureUrl(text: string): boolean {
-  if (!httpUrl.safeParse(text).success) return false;
+  if (!pastedUrl.safeParse(text).success) return false;
   const { protocol, hostname } = new URL(text);
   return protocol === 'https:' || isLoopback(withoutBrackets(hostname));
 }
@@ -43,10 +46,11 @@ function isSecureUrl(text: string): boolean {
 /** Parses to `mozilla` or a URL. */
 export const accountsSetting = z
   .string()
+  .trim()
   .refine((text) => isMozilla(text) || isSecureUrl(text), {
     error: 'mozilla, or the public URL of another picl-idp: https, or http on loopback',
   })
-  .transform((text) => (isMozilla(text) ? MOZILLA_ACCOUNTS : httpUrl.parse(text)));
+  .transform((text) => (isMozilla(text) ? MOZILLA_ACCOUNTS : pastedUrl.parse(text)));
 
 /** @param accounts the value of `--accounts` */
 export function accountsServiceOf(accounts: string): AccountsService {

@@ -13,10 +13,10 @@ import {
   fixedPort,
   flag,
   hostname,
-  httpUrl,
   integerFrom,
   mailAddress,
   oneOf,
+  pastedUrl,
   port,
   regionName,
   sesConfigurationSet,
@@ -55,8 +55,6 @@ function option<Setting extends z.ZodType>(
 }
 
 const DEFAULT_SENDER = 'no-reply@localhost.localdomain';
-
-const trimTrailingSlashes = (url: string) => url.replace(/\/+$/, '');
 
 /** The option, help text and schema of each setting, by environment variable. */
 export const BOX_OPTIONS = {
@@ -117,7 +115,6 @@ export const BOX_OPTIONS = {
     '--accounts <service>',
     "serve only Sync, for the users of another accounts service: mozilla, or another picl-idp's URL; admit each with `picl-idp users allow`",
     accountsSetting.optional(),
-    { parse: trimTrailingSlashes },
   ),
   BOX_STORE: option(
     '--store <kind>',
@@ -145,20 +142,17 @@ export const BOX_OPTIONS = {
   BOX_URL: option(
     '--url <url>',
     'single public URL of all services behind a reverse proxy; replaces --public-url and --token-url',
-    httpUrl.optional(),
-    { parse: trimTrailingSlashes },
+    pastedUrl.optional(),
   ),
   BOX_PUBLIC_URL: option(
     '--public-url <url>',
     'public URL of the accounts service, if not 127.0.0.1 and its port; signatures include its host and port',
-    httpUrl.optional(),
-    { parse: trimTrailingSlashes },
+    pastedUrl.optional(),
   ),
   BOX_TOKEN_URL: option(
     '--token-url <url>',
     'public URL of the token server, if not 127.0.0.1 and its port',
-    httpUrl.optional(),
-    { parse: trimTrailingSlashes },
+    pastedUrl.optional(),
   ),
   BOX_HTTPS: option('--https', 'serve HTTPS with a certificate that is generated on the first start', flag.optional(), {
     defaultValue: false,
@@ -166,8 +160,7 @@ export const BOX_OPTIONS = {
   BOX_STORAGE_NODE: option(
     '--storage-node <url>',
     'external storage node to use instead of the built-in storage service',
-    httpUrl.optional(),
-    { parse: trimTrailingSlashes },
+    pastedUrl.optional(),
   ),
   BOX_MANAGED_STORAGE: option(
     '--managed-storage',
@@ -183,8 +176,7 @@ export const BOX_OPTIONS = {
   BOX_STORAGE_URL: option(
     '--storage-url <url>',
     'public URL of the storage service, if not 127.0.0.1 and its port (default in production: the token server URL)',
-    httpUrl.optional(),
-    { parse: trimTrailingSlashes },
+    pastedUrl.optional(),
   ),
   BOX_STORAGE_QUOTA_MIB: option(
     '--storage-quota <MiB>',
@@ -242,7 +234,7 @@ export const BOX_OPTIONS = {
   BOX_BOUNCE_QUEUE_URL: option(
     '--bounce-queue <url>',
     'SQS queue that receives SES bounces and complaints',
-    httpUrl.optional(),
+    pastedUrl.optional(),
   ),
   BOX_MAIL_SENDER: option('--sender <address>', 'From address of outgoing email', mailAddress.default(DEFAULT_SENDER), {
     defaultValue: DEFAULT_SENDER,

@@ -1,7 +1,7 @@
 /** Options and output that several commands share. */
 
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { isHostName, withoutBrackets } from '../platform/addresses.ts';
+import { hasMistypedScheme, isHostName, withoutBrackets } from '../platform/addresses.ts';
 
 export function jsonOption(): Option {
   return new Option('--json', 'print JSON').default(false);
@@ -43,6 +43,8 @@ export function parseServiceUrl(text: string): string {
 export function parseOrigin(text: string): string {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) throw new InvalidArgumentError('allowed: an http or https URL');
+  if (hasMistypedScheme(text.trim()))
+    throw new InvalidArgumentError('allowed: a URL with a single https:// or http:// before its host name');
   return url.origin;
 }
 

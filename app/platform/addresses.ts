@@ -82,3 +82,11 @@ export function localUrlHost(listenHost: string): string {
 export function hasPastedPunctuation(text: string): boolean {
   return /["`<>\p{Pi}\p{Pf}„‚…–—，；、「」（）]|[',;)!。]$/u.test(text);
 }
+
+/**
+ * Whether a URL's scheme is doubled, or is not followed by exactly two slashes. The URL parser accepts both, and takes
+ * a second `https` for the host.
+ */
+export function hasMistypedScheme(url: string): boolean {
+  return /^https?:(?!\/\/[^/\\])|^https?:\/\/(?:[a-z]+:\/\/|https?[:/]\/)/i.test(url);
+}

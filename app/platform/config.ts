@@ -5,7 +5,7 @@
 
 import { isIP, isIPv4 } from 'node:net';
 import * as z from 'zod';
-import { hasPastedPunctuation, isHostName, withoutBrackets } from './addresses.ts';
+import { hasMistypedScheme, hasPastedPunctuation, isHostName, withoutBrackets } from './addresses.ts';
 import { NOT_SHOWN, redact } from './redact.ts';
 import { parseUserJson } from './user-json.ts';
 
@@ -193,13 +193,34 @@ export const userJson = z.string().transform((value, { issues }) => {
   }
 });
 
+function urlSetting(allowed: string, normalize: (url: string) => string) {
+  const isHttpUrl = (url: string) => /^https?:/i.test(url) && URL.canParse(url) && !/[?#@]|\/$/.test(url);
+  return (
+    z
+      .string({ error: allowed })
+      .trim()
+      .overwrite(normalize)
+      .refine(isHttpUrl, { error: allowed })
+      .refine((url) => !isHttpUrl(url) || !hasPastedPunctuation(url), {
+        error: 'a URL without quotes or punctuation around it',
+      })
+      .refine((url) => !isHttpUrl(url) || !hasMistypedScheme(url), {
+        error: 'a URL with a single https:// or http:// before its host name',
+      })
+      // The URL parser drops or replaces these, but links and tokens would keep them.
+      .refine((url) => !/[\\\p{Cc}\u200b\ufeff]/u.test(url), {
+        error: 'a URL without backslashes or invisible characters',
+      })
+  );
+}
+
 /** An http or https URL with no query and no trailing slash. */
-export const httpUrl = text('an http or https URL without a query or trailing slash', (value) => {
-  const url = URL.parse(value);
-  return url !== null && /^https?:$/.test(url.protocol) && !/[?#@]/.test(value) && !value.endsWith('/');
-}).refine((value) => !URL.canParse(value) || !hasPastedPunctuation(value), {
-  error: 'a URL without quotes or punctuation around it',
-});
+export const httpUrl = urlSetting('an http or https URL without a query or trailing slash', String);
+
+/** Parses to an {@link httpUrl}. It tolerates the trailing slash that browsers add, and a scheme in capitals. */
+export const pastedUrl = urlSetting('an http or https URL without a query', (url) =>
+  url.replace(/^https?:/i, (scheme) => scheme.toLowerCase()).replace(/[\s/]+$/, ''),
+);
 
 export const sesConfigurationSet = text(
   'the name of an SES configuration set: 1 to 64 letters, digits, hyphens and underscores',

@@ -3,7 +3,7 @@
 import { InvalidArgumentError } from 'commander';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { MAX_NODE_URL_LENGTH } from '../../domain/assignments/services.ts';
-import { hasPastedPunctuation } from '../../platform/addresses.ts';
+import { hasMistypedScheme, hasPastedPunctuation } from '../../platform/addresses.ts';
 
 const MAX_USER_ADDRESS_LENGTH = 255;
 /** Matches an account's uid, and its service user ids with or without the host. */
@@ -22,6 +22,7 @@ export function parseNewNodeUrl(input: string): string {
     );
   if (/[?#@]/.test(text)) throw new InvalidArgumentError('It must have no user, no query and no fragment.');
   if (hasPastedPunctuation(text)) throw new InvalidArgumentError('It must have no quotes or punctuation around it.');
+  if (hasMistypedScheme(text)) throw new InvalidArgumentError('It must have a single https:// before its host name.');
   const normalizedUrl = url.href.replace(/\/+$/, '');
   if (normalizedUrl.length > MAX_NODE_URL_LENGTH)
     throw new InvalidArgumentError(

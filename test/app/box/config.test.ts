@@ -301,7 +301,11 @@ test('production requires exactly one of SMTP and SES', () => {
 
 test.each([
   ['BOX_PUBLIC_URL', 'http://accounts.example.org', 'an https URL in production'],
-  ['BOX_PUBLIC_URL', 'https://accounts.example.org/', 'an http or https URL without a query or trailing slash'],
+  [
+    'BOX_PUBLIC_URL',
+    'https://https://accounts.example.org',
+    'a URL with a single https:// or http:// before its host name',
+  ],
   ['BOX_DATA_FOLDER', 'data', 'an absolute path'],
   ['BOX_PRODUCTION', 'yes', 'true or false'],
   ['BOX_MAIL_SENDER', 'no-reply@localhost.localdomain', 'an address in your own domain in production'],
@@ -369,7 +373,7 @@ test.each([
   [['--mail-port', 'x'], '--mail-port: got "x", allowed: a whole number from 0 to 65535'],
   [
     ['--public-url', 'ftp://example.org'],
-    '--public-url: got "ftp://example.org", allowed: an http or https URL without a query or trailing slash',
+    '--public-url: got "ftp://example.org", allowed: an http or https URL without a query',
   ],
   [
     ['--storage-node', 'https://s.example.org', '--storage-quota', '50'],

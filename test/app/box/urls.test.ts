@@ -1,0 +1,52 @@
+/** Tests that each URL of the box is read in the same way from its option and from its variable. */
+
+import { describe, expect, test } from '@jest/globals';
+import { loadBoxConfig } from '../../../app/box/options.ts';
+import { parseNewNodeUrl } from '../../../app/cli/assignments/node-address.ts';
+import { parseServiceUrl } from '../../../app/cli/options.ts';
+
+const REQUIRED = { BOX_PORT: '9000', BOX_MAIL_PORT: '9001', BOX_DATA_FOLDER: '/data', BOX_PRODUCTION: 'false' };
+
+describe.each([
+  ['BOX_URL', '--url'],
+  ['BOX_PUBLIC_URL', '--public-url'],
+  ['BOX_TOKEN_URL', '--token-url'],
+  ['BOX_STORAGE_URL', '--storage-url'],
+  ['BOX_STORAGE_NODE', '--storage-node'],
+  ['BOX_ACCOUNTS', '--accounts'],
+] as const)('%s and %s', (variable, option) => {
+  const fromOption = (url: string) => loadBoxConfig({ parameters: [option, url], environment: {} })[variable];
+  const fromVariable = (url: string) =>
+    loadBoxConfig({ parameters: [], environment: { ...REQUIRED, [variable]: url } })[variable];
+
+  test.each([
+    ['https://sync.example.org/', 'https://sync.example.org'],
+    ['https://sync.example.org ', 'https://sync.example.org'],
+    [' https://example.org/sync//\r\n', 'https://example.org/sync'],
+    ['Https://sync.example.org\u00a0', 'https://sync.example.org'],
+    ['https://https:8443', 'https://https:8443'],
+  ])('read %j as %s', (url, expected) => {
+    expect([fromOption(url), fromVariable(url)]).toEqual([expected, expected]);
+  });
+
+  test.each([
+    'https://https://sync.example.org',
+    'https://HTTP://sync.example.org/',
+    'https://https//sync.example.org',
+    'https:/sync.example.org',
+    'https:///sync.example.org',
+    'https://sync.example.org\\',
+    'https://sync.\nexample.org',
+    'https://sync.example.org\u200b',
+    'https://',
+    ' ',
+  ])('reject %j under their own name', (url) => {
+    expect(() => fromOption(url)).toThrow(`${option}: got `);
+    expect(() => fromVariable(url)).toThrow(`${variable}: got `);
+  });
+});
+
+test('the commands reject a doubled scheme too', () => {
+  for (const parse of [parseServiceUrl, parseNewNodeUrl])
+    expect(() => parse('https://https://sync.example.org')).toThrow('a single https://');
+});
