@@ -144,7 +144,7 @@ export interface UserOperations {
   upload(target: Target, upload: Upload): Task<UploadResult>;
   /** @returns the timestamp of the deletion */
   delete(target: Target, deletion: Deletion): Task<number>;
-  /** Deletes all collections. `check` applies to the user. @returns the timestamp of the deletion */
+  /** Deletes all collections and open batches. `check` applies to the user. @returns the timestamp of the deletion */
   deleteAll(caller: Caller, check: Precondition): Task<number>;
 }
 

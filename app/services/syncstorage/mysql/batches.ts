@@ -31,6 +31,11 @@ export async function growBatch(transaction: Database, { batch, target, clock, a
   );
 }
 
+/** Makes the user's batches unusable, and leaves their records to the cleaner. */
+export async function expireBatches(transaction: Database, uid: number): Promise<void> {
+  await query(transaction, 'update batches force index (batchesByUser) set startedAt = 0 where uid = ?', [uid]);
+}
+
 /** Omitted fields keep their values from the batch's earlier requests. */
 export async function stageRecords(
   transaction: Database,

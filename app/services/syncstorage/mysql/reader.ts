@@ -110,7 +110,8 @@ export function createReader(context: Context) {
       const [row] = await query<{ isReadOnly: 0 | 1; uids: number[] | null }>(
         database,
         `select ${IS_READ_ONLY} as isReadOnly, json_arrayagg(uid) as uids from (select uid from users u
-         where owner = ? and exists (select 1 from collections where uid = u.uid) limit ${OWNED_UIDS_MAX}) owned`,
+         where owner = ? and (exists (select 1 from collections where uid = u.uid)
+           or exists (select 1 from batches where uid = u.uid and startedAt > 0)) limit ${OWNED_UIDS_MAX}) owned`,
         [owner],
       );
       if (row?.isReadOnly !== 0) throw readOnlyError();

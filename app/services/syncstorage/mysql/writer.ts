@@ -8,7 +8,7 @@ import type { Database } from '../../../storage/sql/schema.ts';
 import { LIMITS } from '../limits.ts';
 import type { Caller, Deletion, Precondition, RecordChange, Target, Upload, UploadResult } from '../ports.ts';
 import { type BatchSize, bytesOnDisk, checkQuota, checkUpload, newBatchId, sizeOfChanges } from '../rules.ts';
-import { applyBatch, growBatch, measureReplaced, type StagedChange, stageRecords } from './batches.ts';
+import { applyBatch, expireBatches, growBatch, measureReplaced, type StagedChange, stageRecords } from './batches.ts';
 import { reclaim } from './cleaner.ts';
 import { type Context, idsOf, LARGE_BYTES, query, withUserLock } from './database.ts';
 import { deleteRecords, finishWrites, type Replacement, type Write, writeRecords } from './records.ts';
@@ -24,6 +24,7 @@ export function createWriter(context: Context) {
       });
       check?.(userModified);
       await deleteCollections(transaction, { uid, name: null, time });
+      await expireBatches(transaction, uid);
       return time;
     });
   return {
@@ -48,7 +49,7 @@ export function createWriter(context: Context) {
         await query(transaction, `update users set revokedAt = greatest(revokedAt, ${context.clock()}) where uid = ?`, [
           uid,
         ]);
-        await query(transaction, 'update batches set startedAt = 0 where uid = ?', [uid]);
+        await expireBatches(transaction, uid);
       }),
     revokeTokens: (uid: number, before: number) =>
       withUserLock(context, { uid }, async (transaction) => {

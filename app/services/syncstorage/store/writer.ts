@@ -20,7 +20,7 @@ export interface StorageWriter {
   commitBatch(target: UserCollection, batch: string): number;
   /** Deletes records but keeps their collection. Unknown ids are ignored. */
   deleteRecords(target: UserCollection, ids: readonly string[]): number;
-  /** Deletes one or all of a user's collections. Does not require `applyCommittedBatch` before or after. */
+  /** Deletes one collection, or all collections and batches. Does not require `applyCommittedBatch` before or after. */
   deleteCollections(uid: number, collection?: string): number;
   /** Copies the records of the user's committed batch, if there is one, into their collection. */
   applyCommittedBatch(uid: number): Steps;
@@ -64,9 +64,9 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
   );
   const deleteCollection = database.prepare(`DELETE FROM collections WHERE ${collectionFilter}`);
   // Setting `startedAt` to 0 makes the batch count as expired, so the cleaner removes it.
-  const discardCommitted = database.prepare(
+  const discardBatches = database.prepare(
     `UPDATE batches SET state = 'discarded', startedAt = 0
-     WHERE uid = ?1 AND state = 'committed' AND (?2 IS NULL OR collection = ?2)`,
+     WHERE uid = ?1 AND (?2 IS NULL OR (state = 'committed' AND collection = ?2))`,
   );
   const applyChange = prepareRecordChange(database);
   const batches = createBatches(database, now);
@@ -141,8 +141,7 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
       }),
     deleteCollections: (uid, collection = undefined) =>
       inTransaction(database, () => {
-        for (const statement of [discardCommitted, markDeleted, deleteCollection])
-          statement.run(uid, collection ?? null);
+        for (const statement of [discardBatches, markDeleted, deleteCollection]) statement.run(uid, collection ?? null);
         return allocateTimestamp(uid).modified;
       }),
     *applyCommittedBatch(uid) {

@@ -98,6 +98,19 @@ export function batchesCases(open: OpenService): void {
       expect((await send('GET', '/storage/tabs')).json).toEqual(['a', 'old']);
     });
 
+    test.each([
+      ['a device', () => send('DELETE', '/storage')],
+      ['a dbwriter', () => service.admin.deleteData(7)],
+    ])("after %s has deleted all of the user's data", async (_name, deleteAll) => {
+      const batch = await start([{ id: 'a' }], 'forms');
+      await service.user(8)('POST', '/storage/forms?batch=true', { body: [{ id: 'kept' }] });
+      await deleteAll();
+      expect((await post(`batch=${batch}`, [{ id: 'b' }], 'forms')).status).toBe(400);
+      expect((await post(`batch=${batch}&commit=true`, [], 'forms')).status).toBe(400);
+      while (await service.admin.clean());
+      expect(await service.sql('SELECT id FROM batchRecords')).toEqual([{ id: 'kept' }]);
+    });
+
     test('after two hours', async () => {
       const used = await start([{ id: 'a' }]);
       const late = await start([{ id: 'b' }]);
@@ -109,6 +122,13 @@ export function batchesCases(open: OpenService): void {
       while (await service.admin.clean());
       expect(await service.sql('SELECT count(*) AS count FROM batchRecords')).toEqual([{ count: 0 }]);
     });
+  });
+
+  test("a uid with only an open batch is listed among its owner's data, until that is deleted", async () => {
+    await service.user(8, { fxa_uid: 'ana' })('POST', '/storage/forms?batch=true', { body: [{ id: 'a' }] });
+    expect(await service.admin.uidsOf('ana')).toEqual([8]);
+    await service.admin.deleteData(8);
+    expect(await service.admin.uidsOf('ana')).toEqual([]);
   });
 
   describe('a record that is sent twice in a batch', () => {

@@ -134,6 +134,7 @@ export function createModel(now: () => number) {
     },
     deleteAll: () => {
       store.collections.clear();
+      batches.fill(undefined);
       return { status: 200, lastModified: nextTime() };
     },
   };
