@@ -37,7 +37,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/cli/escrow/escrow.system.test.ts',
       'test/releases/servers.system.test.ts',
       'test/releases/store-move.system.test.ts',
-      'test/app/storage/mysql/{connections,full-disk}.system.test.ts',
+      'test/app/storage/mysql/{connections,full-disk,session-variables}.system.test.ts',
       'test/app/services/syncstorage/instances.system.test.ts',
       'test/app/services/syncstorage/shared-uploads.system.test.ts',
       'test/app/services/syncstorage/reset.system.test.ts',

@@ -14,6 +14,22 @@ const PATIENT = { MYSQL_REQUEST_MS_MAX: 60_000 };
 const SCHEMA_TABLES = ['migrations', 'services', 'counters', 'replication'];
 const DBWRITERS = 3;
 
+/** Server defaults that must change nothing, because sessions override them or do not depend on them. */
+const UNFRIENDLY_DEFAULTS = `autocommit = 0, completion_type = 'CHAIN', transaction_isolation = 'SERIALIZABLE',
+  sql_mode = 'ANSI,TRADITIONAL', sql_safe_updates = 1, unique_checks = 0, auto_increment_increment = 7,
+  auto_increment_offset = 3, lc_messages = 'ja_JP', sql_select_limit = 1, max_join_size = 1, sql_auto_is_null = 1,
+  group_concat_max_len = 4, div_precision_increment = 0, max_sort_length = 4, sort_buffer_size = 32768,
+  range_optimizer_max_mem_size = 1, time_zone = '+13:00', cte_max_recursion_depth = 0, sql_warnings = 1,
+  sql_buffer_result = 1, default_storage_engine = 'MyISAM', sql_require_primary_key = 1,
+  sql_generate_invisible_primary_key = 1, default_collation_for_utf8mb4 = 'utf8mb4_general_ci',
+  session_track_gtids = 'ALL_GTIDS', session_track_state_change = 1, session_track_system_variables = '*',
+  session_track_transaction_info = 'CHARACTERISTICS'`;
+
+/** Applies to the connections that are opened later. */
+export async function setUnfriendlyDefaults({ operator }: MysqlServer): Promise<void> {
+  await sql.raw(`set global ${UNFRIENDLY_DEFAULTS}`).execute(operator.database);
+}
+
 /** Starts a server before the file's tests, and stops it afterwards. */
 export function useMysql(options: Parameters<typeof startMysqlServer>[0] = {}): () => MysqlServer {
   let server: MysqlServer;

@@ -66,7 +66,7 @@ class PooledConnection implements DatabaseConnection {
     const result = await this.#send(compiled, this.inTransaction ? 0 : DEADLOCK_RETRIES);
     if (Array.isArray(result)) return { rows: result as Row[] };
     const { insertId, affectedRows, info } = result as ResultSetHeader;
-    // `info` starts with "Records: N", in the server's language.
+    // `info` starts with "Records: N".
     const numSourceRows = Number(/\d+/.exec(info)?.[0] ?? affectedRows);
     return { rows: [], insertId: BigInt(insertId), numAffectedRows: BigInt(affectedRows), numSourceRows };
   }

@@ -1,13 +1,14 @@
 /** One TLS connection to MySQL, with a deadline for every statement. */
 
 import { connect } from 'node:net';
-import type { QueryResult } from 'mysql2';
+import type { QueryResult, ResultSetHeader } from 'mysql2';
 import { ERRNO, hasErrno, MysqlError } from './errors.ts';
 import { type MysqlLogin, parseMysqlUrl } from './login.ts';
-import { COLLATION } from './server-check.ts';
+import { type SessionTimeouts, setVariablesSql } from './session-variables.ts';
 
 /** Commands allow their statements minutes, but should report an unreachable server sooner. */
 const CONNECT_TIMEOUT_MS = 10_000;
+const SERVER_STATUS_IN_TRANS = 1;
 
 /** A SQL expression that is true on a replica, and on a former writer. */
 export const IS_READ_ONLY = '(@@read_only or @@innodb_read_only)';
@@ -24,17 +25,14 @@ export interface Session {
   close(): void;
 }
 
-interface SessionOptions {
+interface SessionOptions extends SessionTimeouts {
   readonly url: string;
   readonly login: MysqlLogin;
-  /** The deadline for connecting, and for each statement. A connection that misses it is closed. */
-  readonly timeoutMs: number;
-  /** The server closes the connection and releases its locks if the client is silent for this long. */
-  readonly waitTimeoutSeconds: number;
 }
 
 /** Connects and sets the session variables that the store relies on. @throws MysqlError */
-export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }: SessionOptions): Promise<Session> {
+export async function openSession(options: SessionOptions): Promise<Session> {
+  const { url, login, timeoutMs } = options;
   // Imported lazily, because services on other stores do not need the driver.
   const { default: driver } = await import('mysql2');
   const { host, port, database } = parseMysqlUrl(url);
@@ -98,7 +96,9 @@ export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }:
   };
   try {
     await withDeadline((done) => connection.connect(done), Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
-    await session.query(sessionVariables(timeoutMs, waitTimeoutSeconds));
+    const { serverStatus } = (await session.query(setVariablesSql(options))) as ResultSetHeader;
+    // A transaction that `init_connect` has left open would keep later statements from committing.
+    if (serverStatus & SERVER_STATUS_IN_TRANS) await session.query('commit');
   } catch (error) {
     destroy();
     throw error;
@@ -109,29 +109,4 @@ export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }:
 export async function isWritable(session: Session): Promise<boolean> {
   const rows = await session.query(`select 1 from dual where ${IS_READ_ONLY}`);
   return Array.isArray(rows) && rows.length === 0;
-}
-
-function sessionVariables(timeoutMs: number, waitTimeoutSeconds: number): string {
-  // A lock wait ends before the deadline, so that the connection survives it.
-  const lockWaitSeconds = Math.max(1, Math.floor(timeoutMs / 2000));
-  const assignments = [
-    // Escaping is safe only with this character set, and without the mode NO_BACKSLASH_ESCAPES.
-    // The collation applies where two literals are compared, as the optimizer does with the bounds of a range.
-    `names utf8mb4 collate ${COLLATION}`,
-    "sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'",
-    'autocommit = 1',
-    `innodb_lock_wait_timeout = ${lockWaitSeconds}`,
-    `lock_wait_timeout = ${lockWaitSeconds}`,
-    `wait_timeout = ${waitTimeoutSeconds}`,
-    // An UPDATE that merges two indexes locks other accounts' rows.
-    "optimizer_switch = 'index_merge=off'",
-  ];
-  const mysqlOnly = [
-    // Under REPEATABLE READ, a transaction that waited for a lock might not see what the previous holder wrote.
-    "transaction_isolation = 'READ-COMMITTED'",
-    // Closing a connection does not stop its SELECT, so abandoned reads would pile up on a slow server.
-    `max_execution_time = ${2 * timeoutMs}`,
-  ];
-  // MariaDB has no such variables and skips the versioned comment, so that the version check gets to reject it.
-  return `set ${assignments.join(', ')} /*!80000 , ${mysqlOnly.join(', ')} */`;
 }

@@ -7,7 +7,7 @@ import { ERRNO, hasErrno } from '../../../storage/mysql/errors.ts';
 import type { MysqlLogin } from '../../../storage/mysql/login.ts';
 import { type Migration, runStatements } from '../../../storage/mysql/migrate.ts';
 import { ensureUser } from '../../../storage/mysql/roles.ts';
-import { assertSupportedServer, MysqlUnsupported } from '../../../storage/mysql/server-check.ts';
+import { assertSupportedServer } from '../../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../../storage/sql/migrate.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
 
@@ -67,7 +67,7 @@ const STATEMENTS = MIGRATIONS.flatMap(({ statements }) => statements);
  * @throws MysqlUnsupported, MigrationRefused, DatabaseIncomplete or MysqlError
  */
 export async function setUpRecordsDatabase(database: Database, login: MysqlLogin): Promise<readonly string[]> {
-  await assertServer(database);
+  await assertSupportedServer(database, PACKET_BYTES_MIN);
   const pending = await pendingMigrations(database);
   for (const { name, statements, compatible } of pending) {
     await runStatements(database, statements);
@@ -81,23 +81,13 @@ export async function setUpRecordsDatabase(database: Database, login: MysqlLogin
 
 /** @throws MysqlUnsupported, MigrationRefused, DatabaseIncomplete or MysqlError */
 export async function assertRecordsDatabase(database: Database): Promise<void> {
-  await assertServer(database);
+  await assertSupportedServer(database, PACKET_BYTES_MIN);
   const [pending] = await pendingMigrations(database);
   if (pending !== undefined)
     throw new MigrationRefused(
       `the Sync database lacks migration ${pending.name}: run picl-idp storage setup, or on AWS picl-idp sync migrate`,
     );
   await assertComplete(database);
-}
-
-async function assertServer(database: Database): Promise<void> {
-  await assertSupportedServer(database);
-  const { rows } = await sql<{ bytes: number }>`select @@global.max_allowed_packet as bytes`.execute(database);
-  const bytes = Number(rows[0]?.bytes);
-  if (bytes < PACKET_BYTES_MIN)
-    throw new MysqlUnsupported(
-      `max_allowed_packet: got ${bytes}, allowed: ${PACKET_BYTES_MIN} or more. Run: SET PERSIST max_allowed_packet = ${PACKET_BYTES_MIN}`,
-    );
 }
 
 async function pendingMigrations(database: Database): Promise<readonly Migration[]> {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sql } from 'kysely';
 import { runAccountLifecycle, secretsIn } from '../../../support/account-lifecycle.ts';
 import { startAccountsService } from '../../../support/accounts-service.ts';
-import { emptyDatabase, openMysqlBacking, useMysql } from '../../../support/mysql.ts';
+import { emptyDatabase, openMysqlBacking, setUnfriendlyDefaults, useMysql } from '../../../support/mysql.ts';
 import { plainUser, secure } from '../../../support/secured-user.ts';
 import { openStoreFixture } from '../../../support/store-fixture.ts';
 import { describeAccountLimits } from '../account-limits-conformance.ts';
@@ -24,6 +24,7 @@ import { describeLimitsAndEvents, describeTokenOperations } from '../token-confo
 const server = useMysql();
 let backing: Awaited<ReturnType<typeof openMysqlBacking>>;
 beforeAll(async () => {
+  await setUnfriendlyDefaults(server());
   backing = await openMysqlBacking(server());
 });
 afterAll(() => backing.close());

@@ -1,10 +1,11 @@
 /** Runs the protocol suite on real MySQL, and tests what only that store does. */
 
-import { afterAll, expect, jest, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { Kysely } from 'kysely';
 import { query } from '../../../../../app/services/syncstorage/mysql/database.ts';
 import { openMysqlRecords } from '../../../../../app/services/syncstorage/mysql/store.ts';
 import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
+import { setUnfriendlyDefaults } from '../../../../support/mysql.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
 import { until } from '../../../../support/until.ts';
 import { useMysqlRecords } from '../support/mysql-records.ts';
@@ -12,6 +13,7 @@ import { NODE, type OpenService, START, serveStore } from '../support/storage-se
 import { describeProtocol } from './suite.ts';
 
 const { server, sql, settings, setUp } = useMysqlRecords();
+beforeAll(() => setUnfriendlyDefaults(server()));
 const clock = { ms: START };
 const openStore = (quotaBytes?: number) =>
   openMysqlRecords({
