@@ -4,6 +4,7 @@ import { IS_READ_ONLY } from '../../../storage/mysql/session.ts';
 import type { Caller } from '../ports.ts';
 import { checkToken, type UidAccess } from '../rules.ts';
 import { type Context, claimUid } from './database.ts';
+import { mustClaim } from './decisions.ts';
 
 /** The columns of {@link AccessRow}, for the user `u`. */
 export const ACCESS_COLUMNS = `u.owner, u.revokedBefore, ${IS_READ_ONLY} as isReadOnly`;
@@ -29,7 +30,7 @@ export async function readWithAccessCheck<Row extends AccessRow>(
 ): Promise<[Row, ...Row[]]> {
   let rows = await read();
   const [found] = rows;
-  if (found === undefined || found.isReadOnly === 1 || (found.owner === null && caller.owner !== undefined)) {
+  if (found === undefined || found.isReadOnly === 1 || mustClaim(caller, found)) {
     // A read-only server refuses this write, after which the pool closes its connections to that server.
     await claimUid(connection.database, caller);
     rows = await read();

@@ -6,12 +6,16 @@ import type { Database } from '../../../storage/sql/schema.ts';
 import type { RecordChange, UserCollection } from '../ports.ts';
 import { type BatchSize, bytesOnDisk } from '../rules.ts';
 import { CHUNK_RECORDS, chunksOf, idsOf, query } from './database.ts';
-import { growthOf, NO_GROWTH, type Replacement, sizeOf, touchedBytes, upsertSql, type Write } from './records.ts';
-
-/** A change, and the size of the payload that the batch already has for its id. */
-export interface StagedChange extends RecordChange {
-  readonly stagedBytes: number;
-}
+import {
+  growthOf,
+  NO_GROWTH,
+  type Replacement,
+  type SizedRecord,
+  sizeOf,
+  touchedBytes,
+  upsertSql,
+  type Write,
+} from './records.ts';
 
 interface BatchGrowth {
   readonly batch: string;
@@ -36,14 +40,19 @@ export async function expireBatches(transaction: Database, uid: number): Promise
   await query(transaction, 'update batches force index (batchesByUser) set startedAt = 0 where uid = ?', [uid]);
 }
 
-/** Omitted fields keep their values from the batch's earlier requests. */
+/**
+ * Omitted fields keep their values from the batch's earlier requests.
+ * @param staged those of the changed records that the batch already has
+ */
 export async function stageRecords(
   transaction: Database,
   batch: string,
-  changes: readonly StagedChange[],
+  changes: readonly RecordChange[],
+  staged: readonly SizedRecord[],
 ): Promise<void> {
+  const stagedBytes = new Map(staged.map(({ id, bytes }) => [id, bytes]));
   const merge = (field: string) => `${field} = coalesce(sent.${field}, batchRecords.${field})`;
-  for (const chunk of chunksOf(changes, ({ stagedBytes }) => stagedBytes))
+  for (const chunk of chunksOf(changes, ({ id }) => stagedBytes.get(id) ?? 0))
     await query(
       transaction,
       `insert into batchRecords (batch, id, sortindex, ttl, payload) values ? as sent

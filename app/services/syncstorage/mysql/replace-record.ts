@@ -5,20 +5,13 @@
  */
 
 import type { Target, Upload, UploadResult } from '../ports.ts';
-import { areUploadsRevoked, bytesOnDisk, checkToken, sizeOfChanges } from '../rules.ts';
+import { sizeOfChanges } from '../rules.ts';
 import { ACCESS_COLUMNS, type AccessRow } from './access.ts';
 import { type Context, execute, LARGE_BYTES, prepared, storedBytesSql } from './database.ts';
+import { decideUpload, type RecordState, type UserState } from './decisions.ts';
+import { growthOf } from './records.ts';
 
-interface StateRow extends AccessRow {
-  readonly clock: number;
-  readonly userModified: number;
-  readonly revokedAt: number;
-  readonly collectionModified: number;
-  readonly recordModified: number;
-  readonly recordBytes: number;
-  /** The quota usage. */
-  readonly storedBytes: number;
-}
+type StateRow = AccessRow & UserState & RecordState;
 
 /** `users` comes first, so that the update locks it first, like every other write. */
 const TABLES = `users u straight_join collections c on c.uid = u.uid and c.name = ?
@@ -33,31 +26,29 @@ export async function tryReplaceRecord(
   target: Target,
   upload: Upload,
 ): Promise<UploadResult | undefined> {
-  const { connection, quotaBytes = Number.POSITIVE_INFINITY } = context;
+  const { connection, quotaBytes } = context;
   const { changes, batch, isLast } = upload;
   const [change] = changes;
   if (change?.payload === undefined || changes.length > 1 || batch !== undefined || !isLast) return undefined;
-  const added = sizeOfChanges(changes);
-  if (added.bytes > LARGE_BYTES) return undefined;
+  if (sizeOfChanges(changes).bytes > LARGE_BYTES) return undefined;
   const { id, payload, sortindex = null, ttl } = change;
   const [state] = await execute<StateRow>(
     connection.database,
     `select ${ACCESS_COLUMNS}, ${context.clock()} as clock, u.modified as userModified, u.revokedAt,
-       c.modified as collectionModified, r.modified as recordModified, r.bytes as recordBytes, ${storedBytesSql()} as storedBytes
-     from ${TABLES} where u.uid = ? and (r.expires is null or r.expires > ${context.clock()})
-       and not exists (select 1 from deletedCollections where uid = u.uid)`,
+       c.number as collection, c.modified as collectionModified, r.id, r.modified, r.bytes, r.expires,
+       ${storedBytesSql()} as storedBytes,
+       exists (select 1 from deletedCollections where uid = u.uid) as hasDeletedCollections
+     from ${TABLES} where u.uid = ? and (r.expires is null or r.expires > ${context.clock()})`,
     [target.collection, id, target.uid],
   );
   if (state === undefined || state.isReadOnly === 1) return undefined;
-  const mustClaim = state.owner === null && target.owner !== undefined;
-  if (mustClaim || areUploadsRevoked(target, state.revokedAt) || state.storedBytes + bytesOnDisk(added) > quotaBytes)
-    return undefined;
-  checkToken(target, state);
-  upload.check(upload.recordId === undefined ? state.collectionModified : state.recordModified);
+  const decision = decideUpload({ target, upload }, { user: state, records: [state] }, quotaBytes);
+  if (decision.needsOwnTransaction) return undefined;
 
-  const time = Math.max(state.clock, state.userModified + 1);
+  const { time } = decision;
+  const growth = growthOf(decision.changes, state.clock);
   const expires = ttl === undefined ? null : state.clock + ttl * 100;
-  const newValues = [time, time, added.bytes - state.recordBytes, time, payload, sortindex, expires];
+  const newValues = [time, time, growth.bytes, time, payload, sortindex, expires];
   // Every other write changes the user's row, with two exceptions. Opening a batch uses quota, so the update requires
   // that no batch exists. Cleaning only frees quota and deletes records, and a deleted record fails the join.
   const update = prepared(

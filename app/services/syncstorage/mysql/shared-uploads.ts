@@ -13,8 +13,9 @@ import type { Database } from '../../../storage/sql/schema.ts';
 import { runTransaction } from '../../../storage/sql/unavailable.ts';
 import { StorageRefused } from '../errors.ts';
 import type { Target, Upload, UploadResult } from '../ports.ts';
-import { areUploadsRevoked, bytesOnDisk, checkToken, sizeOfChanges, type UidAccess } from '../rules.ts';
+import { sizeOfChanges } from '../rules.ts';
 import { type Context, execute, storedBytesSql } from './database.ts';
+import { decideUpload, type RecordState, type UserState, type UserUpload } from './decisions.ts';
 import {
   type FinishedWrite,
   finishWrites,
@@ -30,26 +31,12 @@ const BYTES_MAX = 65_536;
 /** How long uploads wait for the statements of a stalled transaction before they start another. */
 const WAIT_MS_MAX = 20;
 
-interface PendingUpload {
-  readonly target: Target;
-  readonly upload: Upload;
-}
-
 /** A record that an upload names, with its collection and user. */
-interface StateRow extends UidAccess {
+interface StateRow extends UserState, RecordState {
   readonly uid: number;
-  readonly clock: number;
-  readonly userModified: number;
-  readonly revokedAt: number;
   readonly collection: number;
-  readonly collectionModified: number;
-  /** The quota usage, in the row of the upload's first record. Null if deleted collections must be reclaimed first. */
-  readonly storedBytes: number | null;
-  readonly id: string;
-  /** These three are null if the record is new. */
-  readonly modified: number | null;
-  readonly bytes: number | null;
-  readonly expires: number | null;
+  /** The record's index in its upload. Only the first row has `storedBytes` and `hasDeletedCollections`. */
+  readonly position: number;
 }
 
 interface AcceptedWrite extends RecordsWrite, FinishedWrite {
@@ -61,7 +48,7 @@ export function createSharedUploads(
   context: Context,
 ): (target: Target, upload: Upload) => Promise<UploadResult | undefined> {
   // The next transaction starts while this one commits, because a commit mostly waits for the disk.
-  const startTransaction = async (uploads: PendingUpload[]) => {
+  const startTransaction = async (uploads: UserUpload[]) => {
     const committing = Promise.withResolvers<void>();
     const committed = storeTogether(context, uploads, committing.resolve);
     await Promise.race([committing.promise, committed]);
@@ -82,9 +69,9 @@ export function createSharedUploads(
 /** @returns the timestamps of the stored uploads, once they are committed */
 async function storeTogether(
   context: Context,
-  uploads: readonly PendingUpload[],
+  uploads: readonly UserUpload[],
   beforeCommit: () => void,
-): Promise<Map<PendingUpload, number>> {
+): Promise<Map<UserUpload, number>> {
   let isRunningStatements = false;
   try {
     return await runTransaction(context.connection, undefined, async (transaction) => {
@@ -107,13 +94,13 @@ async function storeTogether(
 async function storeAccepted(
   context: Context,
   transaction: Database,
-  uploads: readonly PendingUpload[],
-): Promise<Map<PendingUpload, number>> {
+  uploads: readonly UserUpload[],
+): Promise<Map<UserUpload, number>> {
   // Callers send one upload per user at a time. A second one would overwrite the first one's timestamp and sizes.
   const uploadsByUid = new Map(uploads.map((pending) => [pending.target.uid, pending]));
   const rows = await lockAndRead(context, transaction, [...uploadsByUid.values()]);
   const rowsByUid = Map.groupBy(rows, ({ uid }) => uid);
-  const times = new Map<PendingUpload, number>();
+  const times = new Map<UserUpload, number>();
   const writes: AcceptedWrite[] = [];
   for (const [uid, pending] of uploadsByUid) {
     const write = accept(context, pending, rowsByUid.get(uid) ?? []);
@@ -132,7 +119,7 @@ async function storeAccepted(
  * statement's snapshot could be older than a write that commits just before this statement locks that write's user.
  * Records get a shared lock, because InnoDB reads the whole payload of a row that it locks for an update.
  */
-function lockAndRead({ clock }: Context, transaction: Database, uploads: readonly PendingUpload[]) {
+function lockAndRead({ clock }: Context, transaction: Database, uploads: readonly UserUpload[]) {
   const records = uploads.flatMap(({ target, upload }) =>
     upload.changes.map(({ id }, position) => [target.uid, target.collection, id, position]),
   );
@@ -140,8 +127,9 @@ function lockAndRead({ clock }: Context, transaction: Database, uploads: readonl
     transaction,
     `select u.uid, u.owner, u.revokedBefore, u.revokedAt, u.modified as userModified, ${clock()} as clock,
        c.number as collection, c.modified as collectionModified, sent.id, r.modified, r.bytes, r.expires,
-       if(sent.position > 0 or exists (select 1 from deletedCollections force index (deletedCollectionsByUser)
-         where uid = u.uid for share nowait), null, ${storedBytesSql('for share nowait')}) as storedBytes
+       sent.position, if(sent.position > 0, null, ${storedBytesSql('for share nowait')}) as storedBytes,
+       if(sent.position > 0, null, exists (select 1 from deletedCollections force index (deletedCollectionsByUser)
+         where uid = u.uid for share nowait)) as hasDeletedCollections
      from json_table(?, '$[*]' columns (uid bigint path '$[0]', name varchar(32) path '$[1]',
          id varchar(64) path '$[2]', position integer path '$[3]')) sent
        straight_join users u force index (primary) on u.uid = sent.uid
@@ -153,35 +141,18 @@ function lockAndRead({ clock }: Context, transaction: Database, uploads: readonl
 }
 
 /** @returns undefined unless the upload passes every check, and needs no other change */
-function accept(
-  { quotaBytes = Number.POSITIVE_INFINITY }: Context,
-  { target, upload }: PendingUpload,
-  rows: readonly StateRow[],
-): AcceptedWrite | undefined {
-  const { changes, recordId } = upload;
-  const state = rows.find(({ storedBytes }) => storedBytes !== null);
+function accept({ quotaBytes }: Context, pending: UserUpload, rows: readonly StateRow[]): AcceptedWrite | undefined {
+  const user = rows.find(({ position }) => position === 0);
   // A lock can be released between two of the upload's rows.
-  if (state === undefined || rows.length !== changes.length) return undefined;
-  const { collection, clock } = state;
-  const mustClaim = state.owner === null && target.owner !== undefined;
-  const mayExceedQuota = (state.storedBytes ?? 0) + bytesOnDisk(sizeOfChanges(changes)) > quotaBytes;
-  if (mustClaim || mayExceedQuota || areUploadsRevoked(target, state.revokedAt)) return undefined;
-  const stored = new Map(rows.map((row) => [row.id, row]));
-  const replacements = changes.map(({ id, payload }) => ({
-    id,
-    newBytes: payload === undefined ? null : Buffer.byteLength(payload),
-    oldBytes: stored.get(id)?.bytes ?? null,
-    oldExpires: stored.get(id)?.expires ?? null,
-  }));
-  if (replacements.reduce((sum, replacement) => sum + touchedBytes(replacement), 0) > 2 * BYTES_MAX) return undefined;
-  const record = rows.find(({ id, expires }) => id === recordId && (expires === null || expires > clock));
+  if (user === undefined || rows.length !== pending.upload.changes.length) return undefined;
   try {
-    checkToken(target, state);
-    upload.check(recordId === undefined ? state.collectionModified : (record?.modified ?? 0));
+    const { time, changes, needsOwnTransaction } = decideUpload(pending, { user, records: rows }, quotaBytes);
+    const bytes = changes.reduce((sum, change) => sum + touchedBytes(change), 0);
+    if (needsOwnTransaction || bytes > 2 * BYTES_MAX) return undefined;
+    const { collection, clock } = user;
+    return { collection, clock, time, changes, growth: growthOf(changes, clock) };
   } catch (error) {
     if (error instanceof StorageRefused) return undefined;
     throw error;
   }
-  const time = Math.max(clock, state.userModified + 1);
-  return { collection, clock, time, changes, growth: growthOf(replacements, clock) };
 }

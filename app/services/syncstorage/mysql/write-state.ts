@@ -2,56 +2,36 @@
 
 import type { Database } from '../../../storage/sql/schema.ts';
 import type { Target } from '../ports.ts';
-import { areUploadsRevoked, BATCH_LIFETIME, type BatchSize, checkToken, type UidAccess } from '../rules.ts';
+import { BATCH_LIFETIME } from '../rules.ts';
 import { type Context, query, storedBytesSql } from './database.ts';
+import type { RecordState, UserState } from './decisions.ts';
 import type { SizedRecord } from './records.ts';
 
-interface RecordState extends SizedRecord {
-  readonly modified: number;
-  readonly expires: number | null;
-}
-
-interface StateRow extends UidAccess {
-  readonly clock: number;
-  readonly userModified: number;
-  readonly revokedAt: number;
-  readonly storedBytes: number;
-  readonly collectionCount: number;
-  readonly batchCount: number;
-  readonly hasDeletedCollections: 0 | 1;
-  /** The collection's number, or null if it does not exist. */
-  readonly collection: number | null;
-  readonly collectionModified: number;
-  readonly batch: BatchSize | null;
+interface WriteState {
+  readonly user: UserState;
   /** Those of the requested records that the collection has, including expired ones. */
-  readonly records: readonly RecordState[] | null;
+  readonly records: readonly (RecordState & SizedRecord)[];
   /** Those that the batch has. */
-  readonly staged: readonly SizedRecord[] | null;
+  readonly staged: readonly SizedRecord[];
 }
 
-export interface WriteState extends StateRow {
-  /** The timestamp for this write. */
-  readonly time: number;
-  readonly isUidRevoked: boolean;
-  /** The last-modified time of `recordId` if there is one, and else of the collection. */
-  readonly lastModified: number;
+interface StateRow extends UserState {
+  readonly records: WriteState['records'] | null;
+  readonly staged: WriteState['staged'] | null;
 }
 
 interface StateRequest {
   readonly target: Target;
   readonly ids?: readonly string[];
-  /** One of `ids`. */
-  readonly recordId?: string;
   readonly batch?: string;
 }
 
-/** @throws StorageRefused if the caller's token is revoked, or the uid has another owner */
 export async function readWriteState(
   { clock }: Context,
   transaction: Database,
   request: StateRequest,
 ): Promise<WriteState> {
-  const { target, ids = [], recordId, batch = null } = request;
+  const { target, ids = [], batch = null } = request;
   const { uid, collection } = target;
   // SQL has no empty list. The subqueries do not refer to the outer tables, so that MySQL seeks to each id.
   const idList = ids.length === 0 ? null : ids;
@@ -73,12 +53,5 @@ export async function readWriteState(
     [batch, collection, uid, collection, idList, batch, batch === null ? null : idList, collection, uid],
   );
   if (row === undefined) throw new Error("the user's locked row is missing");
-  checkToken(target, row);
-  const record = row.records?.find(({ id, expires }) => id === recordId && (expires === null || expires > row.clock));
-  return {
-    ...row,
-    time: Math.max(row.clock, row.userModified + 1),
-    isUidRevoked: areUploadsRevoked(target, row.revokedAt),
-    lastModified: recordId === undefined ? row.collectionModified : (record?.modified ?? 0),
-  };
+  return { user: row, records: row.records ?? [], staged: row.staged ?? [] };
 }

@@ -6,23 +6,24 @@ import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts'
 import { createWriteProbe, type WriteProbe } from '../../../storage/mysql/write-probe.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
 import { LIMITS } from '../limits.ts';
-import type { Caller, Deletion, Precondition, RecordChange, Target, Upload, UploadResult } from '../ports.ts';
-import { type BatchSize, bytesOnDisk, checkQuota, checkUpload, newBatchId, sizeOfChanges } from '../rules.ts';
-import { applyBatch, expireBatches, growBatch, measureReplaced, type StagedChange, stageRecords } from './batches.ts';
+import type { Caller, Deletion, Precondition, Target, Upload, UploadResult } from '../ports.ts';
+import { type BatchSize, bytesOnDisk, checkQuota, newBatchId } from '../rules.ts';
+import { applyBatch, expireBatches, growBatch, measureReplaced, stageRecords } from './batches.ts';
 import { reclaim } from './cleaner.ts';
 import { type Context, idsOf, LARGE_BYTES, query, withUserLock } from './database.ts';
-import { deleteRecords, finishWrites, type Replacement, type Write, writeRecords } from './records.ts';
+import { decideUpload, decideWrite, type UploadDecision, type UserState, type UserUpload } from './decisions.ts';
+import { deleteRecords, finishWrites, type Write, writeRecords } from './records.ts';
 import { tryReplaceRecord } from './replace-record.ts';
 import { createSharedUploads } from './shared-uploads.ts';
-import { readWriteState, type WriteState } from './write-state.ts';
+import { readWriteState } from './write-state.ts';
 
 export function createWriter(context: Context) {
   const deleteAll = ({ uid, validAt, owner }: Caller, check?: Precondition) =>
     withUserLock(context, { uid, owner }, async (transaction) => {
-      const { userModified, time } = await readWriteState(context, transaction, {
-        target: { uid, validAt, owner, collection: '' },
-      });
-      check?.(userModified);
+      const target = { uid, validAt, owner, collection: '' };
+      const state = await readWriteState(context, transaction, { target });
+      const { time } = decideWrite(target, state);
+      check?.(state.user.userModified);
       await deleteCollections(transaction, { uid, name: null, time });
       await expireBatches(transaction, uid);
       return time;
@@ -31,13 +32,14 @@ export function createWriter(context: Context) {
     upload: createUploader(context),
     delete: (target: Target, { ids, recordId, check }: Deletion) =>
       withUserLock(context, target, async (transaction) => {
-        const state = await readWriteState(context, transaction, { target, ids, recordId });
-        const { collection, clock, time } = state;
-        check(state.lastModified);
+        const state = await readWriteState(context, transaction, { target, ids });
+        const { collection, clock } = state.user;
+        const { time, lastModified } = decideWrite(target, state, recordId);
+        check(lastModified);
         if (ids === undefined || collection === null) {
           await deleteCollections(transaction, { uid: target.uid, name: target.collection, time });
         } else {
-          const growth = await deleteRecords(transaction, collection, state.records ?? []);
+          const growth = await deleteRecords(transaction, collection, state.records);
           await finishWrite({ transaction, collection, clock, time }, growth);
         }
         return time;
@@ -93,84 +95,58 @@ export function createUploadProbe(context: Context): WriteProbe {
       const { batch } = await storeUpload(withoutQuota, { transaction, target, upload });
       const commit = { ...upload, changes: [], batch, isLast: true };
       await storeUpload(withoutQuota, { transaction, target, upload: commit });
-      const { collection, records } = await readWriteState(context, transaction, { target, ids: idsOf(changes) });
-      if (collection === null || records === null) throw new Error('the test upload was not stored');
-      await deleteRecords(transaction, collection, records);
+      const { user, records } = await readWriteState(context, transaction, { target, ids: idsOf(changes) });
+      if (user.collection === null || records.length === 0) throw new Error('the test upload was not stored');
+      await deleteRecords(transaction, user.collection, records);
       await query(transaction, 'delete from collections where uid = ? and name = ?', [target.uid, target.collection]);
       await query(transaction, 'delete from users where uid = ?', [target.uid]);
     }),
   );
 }
 
-interface LockedUpload {
+interface LockedUpload extends UserUpload {
   readonly transaction: Database;
-  readonly target: Target;
-  readonly upload: Upload;
 }
 
 async function storeUpload(context: Context, locked: LockedUpload): Promise<UploadResult> {
   const { transaction, target, upload } = locked;
-  const { state, changes, added } = await admitUpload(context, locked);
-  const { clock, time } = state;
+  const state = await readWriteState(context, transaction, { target, ids: idsOf(upload.changes), batch: upload.batch });
+  const { user, staged } = state;
+  const { clock } = user;
+  const decision = decideUpload(locked, state, context.quotaBytes);
+  const { time, changes, added } = decision;
+  await ensureSpace(locked, user, decision);
   const send = <Result>(statements: () => Promise<Result>) =>
     added.bytes > LARGE_BYTES ? context.largeWrites.run(statements) : statements();
   if (!upload.isLast) {
     const batch = upload.batch ?? newBatchId();
     await growBatch(transaction, { batch, target, clock, added });
-    await send(() => stageRecords(transaction, batch, changes));
-    return { modified: state.collectionModified, batch };
+    await send(() => stageRecords(transaction, batch, changes, staged));
+    return { modified: user.collectionModified, batch };
   }
   const { batch } = upload;
-  const collection = state.collection ?? (await createCollection(transaction, target));
+  const collection = user.collection ?? (await createCollection(transaction, target));
   const write = { transaction, collection, clock, time };
   if (batch === undefined) {
     await finishWrite(write, await send(() => writeRecords(write, changes)));
   } else {
-    await send(() => stageRecords(transaction, batch, changes));
+    await send(() => stageRecords(transaction, batch, changes, staged));
     await finishWrite(write, await applyBatch(write, batch));
   }
   return { modified: time };
 }
 
-/** Checks an upload, and reclaims disk space for it as the SQLite store does. */
-async function admitUpload(context: Context, { transaction, target, upload }: LockedUpload) {
-  const { quotaBytes = Number.POSITIVE_INFINITY } = context;
-  const state = await readWriteState(context, transaction, { ...upload, target, ids: idsOf(upload.changes) });
-  const { collection, isUidRevoked, lastModified } = state;
-  const batch = state.batch ?? undefined;
-  const added = sizeOfChanges(upload.changes);
-  checkUpload(upload, {
-    isUidRevoked,
-    lastModified,
-    batch,
-    added,
-    isNewCollection: collection === null,
-    countCollections: () => state.collectionCount,
-    countBatches: () => state.batchCount,
-  });
-  const changes = withStoredSizes(upload.changes, state);
-  const excessBytes = state.storedBytes + bytesOnDisk(added) - quotaBytes;
+/** Enforces the quota, and reclaims disk space for the upload as the SQLite store does. */
+async function ensureSpace(
+  { transaction, target, upload }: LockedUpload,
+  { collection, batch, hasDeletedCollections }: UserState,
+  { changes, added, excessBytes }: UploadDecision,
+): Promise<void> {
   if (excessBytes > 0) {
     const replacedBytes = await measureReplaced(transaction, changes, { batch: upload.batch, collection });
-    checkQuota(upload, { batch, added, excessBytes, replacedBytes });
+    checkQuota(upload, { batch: batch ?? undefined, added, excessBytes, replacedBytes });
   }
-  if (state.hasDeletedCollections === 1) await reclaim(transaction, target.uid, Math.max(bytesOnDisk(added), 1));
-  return { state, changes, added };
-}
-
-function withStoredSizes(changes: readonly RecordChange[], state: WriteState): (StagedChange & Replacement)[] {
-  const stored = new Map(state.records?.map((record) => [record.id, record]));
-  const staged = new Map(state.staged?.map(({ id, bytes }) => [id, bytes]));
-  return changes.map(({ id, payload, sortindex, ttl }) => ({
-    id,
-    payload,
-    sortindex,
-    ttl,
-    newBytes: payload === undefined ? null : Buffer.byteLength(payload),
-    oldBytes: stored.get(id)?.bytes ?? null,
-    oldExpires: stored.get(id)?.expires ?? null,
-    stagedBytes: staged.get(id) ?? 0,
-  }));
+  if (hasDeletedCollections === 1) await reclaim(transaction, target.uid, Math.max(bytesOnDisk(added), 1));
 }
 
 async function createCollection(transaction: Database, { uid, collection }: Target): Promise<number> {
