@@ -38,7 +38,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/releases/servers.system.test.ts',
       'test/releases/store-move.system.test.ts',
       'test/app/storage/mysql/{connections,full-disk,session-variables}.system.test.ts',
-      'test/app/services/syncstorage/instances.system.test.ts',
+      'test/app/services/syncstorage/{instances,locks}.system.test.ts',
       'test/app/services/syncstorage/shared-uploads.system.test.ts',
       'test/app/services/syncstorage/reset.system.test.ts',
       'test/app/services/dbwriter/cleanup.system.test.ts',

@@ -14,6 +14,7 @@ import { assertMysqlSchema } from './migrate.ts';
 import { createPool, type Pool, type PoolOptions } from './pool.ts';
 import { assertSupportedServer } from './server-check.ts';
 import { isWritable, openSession, type Session } from './session.ts';
+import type { SessionTimeouts } from './session-variables.ts';
 
 export type MysqlSettings = Extract<StoreSettings, { readonly STORE: 'mysql' }>;
 
@@ -68,7 +69,7 @@ function createWriterCheck(): (session: Session) => Promise<boolean> {
   };
 }
 
-interface ServicePoolOptions extends Pick<PoolOptions, 'isReusable'> {
+interface ServicePoolOptions extends Pick<PoolOptions, 'isReusable'>, Pick<SessionTimeouts, 'rowLockWaitSeconds'> {
   readonly readOnly: boolean;
   /** Throws if a new connection must not be used. @default - none is rejected */
   readonly checkSession?: (session: Session) => Promise<void>;
@@ -77,13 +78,13 @@ interface ServicePoolOptions extends Pick<PoolOptions, 'isReusable'> {
 /** Creates a service's pool, which connects on first use. @throws SecretUnavailable */
 export async function openServicePool(
   settings: MysqlSettings,
-  { readOnly, checkSession, isReusable }: ServicePoolOptions,
+  { readOnly, checkSession, isReusable, rowLockWaitSeconds }: ServicePoolOptions,
 ): Promise<Pool> {
   const { MYSQL_URL: url, MYSQL_REQUEST_MS_MAX: timeoutMs } = settings;
   const waitTimeoutSeconds = WAIT_TIMEOUT_SECONDS[readOnly ? 'reader' : 'writer'];
   return createPool({
     open: await withRotatingLogin(settings.MYSQL_ROLE_SECRET, async (login) => {
-      const session = await openSession({ url, login, timeoutMs, waitTimeoutSeconds });
+      const session = await openSession({ url, login, timeoutMs, waitTimeoutSeconds, rowLockWaitSeconds });
       await checkSession?.(session).catch((error: unknown) => {
         session.close();
         throw error;

@@ -8,6 +8,7 @@ export const ERRNO = {
   duplicateKey: 1062,
   tableAccessDenied: 1142,
   noSuchTable: 1146,
+  lockWaitTimeout: 1205,
   deadlock: 1213,
   tooManyPreparedStatements: 1461,
   lockNowait: 3572,
@@ -77,4 +78,9 @@ export class MysqlError extends Error {
 
 export function hasErrno(error: unknown, errno: number): boolean {
   return error instanceof MysqlError && error.errno === errno;
+}
+
+/** Whether a statement was rolled back because another session holds a lock. */
+export function isLockConflict(error: unknown): boolean {
+  return hasErrno(error, ERRNO.lockNowait) || hasErrno(error, ERRNO.lockWaitTimeout);
 }

@@ -12,7 +12,7 @@ const TEMPORARY_ERRNOS = [
   // A startup, shutdown or maintenance.
   1047, 1053, 1180, 3032, 3168,
   // A lock, a timeout or a killed statement.
-  1205, 1213, 1317, 3024, 3169,
+  1205, 1213, 1317, 3024, 3169, 3572,
   // MySQL Router or ProxySQL cannot reach the server.
   2002, 2003, 2006, 2013, 9001, 9002,
 ];

@@ -17,6 +17,8 @@ export interface SessionTimeouts {
   readonly timeoutMs: number;
   /** The server closes the connection and releases its locks if the client is silent for this long. */
   readonly waitTimeoutSeconds: number;
+  /** How long a statement waits for a row lock. @default - half of `timeoutMs` */
+  readonly rowLockWaitSeconds?: number;
 }
 
 const TRANSACTIONS: Variables = {
@@ -56,14 +58,14 @@ const RESULTS: Variables = {
   timestamp: 'default',
 };
 
-export function sessionVariables({ timeoutMs, waitTimeoutSeconds }: SessionTimeouts): Variables {
+export function sessionVariables({ timeoutMs, waitTimeoutSeconds, rowLockWaitSeconds }: SessionTimeouts): Variables {
   // A lock wait ends before the deadline, so that the connection survives it.
   const lockWaitSeconds = Math.max(1, Math.floor(timeoutMs / 2000));
   return {
     ...TRANSACTIONS,
     ...WRITES,
     ...RESULTS,
-    innodb_lock_wait_timeout: lockWaitSeconds,
+    innodb_lock_wait_timeout: rowLockWaitSeconds ?? lockWaitSeconds,
     lock_wait_timeout: lockWaitSeconds,
     wait_timeout: waitTimeoutSeconds,
     // A client can also fall silent in the middle of a statement or its result.

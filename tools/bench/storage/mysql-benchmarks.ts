@@ -4,11 +4,13 @@ import { createLogger } from '../../../app/platform/log.ts';
 import { createWorkQueue } from '../../../app/platform/work-queue.ts';
 import type { Context } from '../../../app/services/syncstorage/mysql/database.ts';
 import { createReader } from '../../../app/services/syncstorage/mysql/reader.ts';
+import { createWriteSlots } from '../../../app/services/syncstorage/mysql/write-slots.ts';
 import { createWriter } from '../../../app/services/syncstorage/mysql/writer.ts';
 import { toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import { openServicePool } from '../../../app/storage/mysql/connect.ts';
 import type { Pool } from '../../../app/storage/mysql/pool.ts';
 import type { Session } from '../../../app/storage/mysql/session.ts';
+import { MYSQL_DEFAULTS } from '../../../app/storage/settings.ts';
 import { openMysql } from '../../../app/storage/sql/dialect/mysql.ts';
 import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
 import type { SqlStatement } from '../mysql/bare-mysql.ts';
@@ -155,6 +157,7 @@ function createRecorder(pool: Pool): { context: Context; statements: SqlStatemen
   const queue = createWorkQueue({ runningMax: 1, waitingMax: 0, maxWaitMs: 0 });
   const clock = () => String(toSyncTime(Date.now()));
   const log = createLogger({ service: 'syncstorage', write: console.error });
-  const context = { connection, clock, log, quotaBytes: undefined, largeReads: queue, largeWrites: queue };
+  const writeSlots = createWriteSlots(MYSQL_DEFAULTS);
+  const context = { connection, writeSlots, clock, log, quotaBytes: undefined, largeReads: queue, largeWrites: queue };
   return { statements, context };
 }

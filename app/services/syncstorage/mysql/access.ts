@@ -3,8 +3,9 @@
 import { IS_READ_ONLY } from '../../../storage/mysql/session.ts';
 import type { Caller } from '../ports.ts';
 import { checkToken, type UidAccess } from '../rules.ts';
-import { type Context, claimUid } from './database.ts';
+import type { Context } from './database.ts';
 import { mustClaim } from './decisions.ts';
+import { claimUid, withUserLock } from './user-lock.ts';
 
 /** The columns of {@link AccessRow}, for the user `u`. */
 export const ACCESS_COLUMNS = `u.owner, u.revokedBefore, ${IS_READ_ONLY} as isReadOnly`;
@@ -24,7 +25,7 @@ export function readOnlyError(): Error {
  * @throws StorageRefused 401, or an error if the server is read-only
  */
 export async function readWithAccessCheck<Row extends AccessRow>(
-  { connection }: Context,
+  context: Context,
   caller: Caller,
   read: () => Promise<Row[]>,
 ): Promise<[Row, ...Row[]]> {
@@ -32,7 +33,8 @@ export async function readWithAccessCheck<Row extends AccessRow>(
   const [found] = rows;
   if (found === undefined || found.isReadOnly === 1 || mustClaim(caller, found)) {
     // A read-only server refuses this write, after which the pool closes its connections to that server.
-    await claimUid(connection.database, caller);
+    if (found?.isReadOnly === 1) await claimUid(context.connection.database, caller);
+    else await withUserLock(context, caller, async () => undefined);
     rows = await read();
   }
   const [user] = rows;

@@ -3,6 +3,7 @@
  * cleans. Each finds candidates without a lock, skips users that are locked, and reads again under the user's lock.
  */
 
+import { isLockConflict } from '../../../storage/mysql/errors.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
 import { runTransaction } from '../../../storage/sql/unavailable.ts';
 import { BATCH_LIFETIME, bytesOnDisk } from '../rules.ts';
@@ -20,14 +21,24 @@ interface Job {
 /** Runs one step. @returns whether more work may remain */
 export async function clean(context: Context): Promise<boolean> {
   let hasWorked = false;
-  for (const { uid, run } of await findJobs(context))
-    await runTransaction(context.connection, undefined, async (transaction) => {
-      const locked = await query(transaction, 'select uid from users where uid = ? for update skip locked', [uid]);
-      if (locked.length === 0) return;
-      await run(transaction);
-      hasWorked = true;
-    });
+  for (const job of await findJobs(context))
+    if (await context.writeSlots.run(() => tryJob(context, job))) hasWorked = true;
   return hasWorked;
+}
+
+/** @returns false if the user or one of their rows is locked */
+async function tryJob({ connection }: Context, { uid, run }: Job): Promise<boolean> {
+  try {
+    return await runTransaction(connection, undefined, async (transaction) => {
+      const locked = await query(transaction, 'select uid from users where uid = ? for update skip locked', [uid]);
+      if (locked.length === 0) return false;
+      await run(transaction);
+      return true;
+    });
+  } catch (error) {
+    if (isLockConflict(error)) return false;
+    throw error;
+  }
 }
 
 /** Removes the records of a locked user's deleted collections until `bytes` bytes are freed or none remain. */

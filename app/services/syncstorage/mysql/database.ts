@@ -1,4 +1,4 @@
-/** What the MySQL store's operations share: statements, the user's lock, and the size of a statement. */
+/** What the MySQL store's operations share: their context, statements, and the size of a statement. */
 
 import { CompiledQuery } from 'kysely';
 import type { Log } from '../../../platform/log.ts';
@@ -6,9 +6,8 @@ import type { WorkQueue } from '../../../platform/work-queue.ts';
 import type { PreparedQuery } from '../../../storage/mysql/driver.ts';
 import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
-import { runTransaction } from '../../../storage/sql/unavailable.ts';
-import type { Caller } from '../ports.ts';
 import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../rules.ts';
+import type { WriteSlots } from './write-slots.ts';
 
 /** These two limits keep a statement that copies or deletes records far below its timeout. */
 export const CHUNK_RECORDS = 1000;
@@ -30,6 +29,7 @@ export function storedBytesSql(locking = ''): string {
 
 export interface Context {
   readonly connection: SqlConnection;
+  readonly writeSlots: WriteSlots;
   readonly quotaBytes: number | undefined;
   readonly log: Log;
   /** A SQL expression for the current time, in hundredths of a second since the epoch. */
@@ -42,7 +42,6 @@ export interface Context {
   readonly largeWrites: WorkQueue;
 }
 
-type Claimant = Pick<Caller, 'uid' | 'owner'>;
 type Value = string | number | null;
 /** The driver expands an array to a list, and an array of arrays to rows. */
 export type Parameter = Value | readonly Value[] | readonly (readonly Value[])[];
@@ -64,30 +63,6 @@ export async function execute<Row>(database: Database, text: string, parameters:
  */
 export function prepared<Row>(text: string, parameters: Parameter[]): PreparedQuery<Row> {
   return { ...CompiledQuery.raw(text, parameters), isPrepared: true };
-}
-
-/**
- * Runs a transaction that first locks the user's row, as every change to a user's data must. Its later statements see
- * all earlier writes. It is repeated after a deadlock, but never after a commit whose outcome is unknown.
- */
-export function withUserLock<Result>(
-  { connection }: Context,
-  user: Claimant,
-  work: (transaction: Database) => Promise<Result>,
-): Promise<Result> {
-  return runTransaction(connection, undefined, async (transaction) => {
-    await claimUid(transaction, user);
-    return work(transaction);
-  });
-}
-
-/** Creates or locks the user's row, and sets its owner if it has none. */
-export async function claimUid(database: Database, { uid, owner }: Claimant): Promise<void> {
-  await query(
-    database,
-    'insert into users (uid, owner) values (?, ?) as sent on duplicate key update owner = ifnull(users.owner, sent.owner)',
-    [uid, owner ?? null],
-  );
 }
 
 /** Splits rows into non-empty groups whose payloads one statement can process. */

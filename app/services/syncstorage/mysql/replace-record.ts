@@ -58,6 +58,7 @@ export async function tryReplaceRecord(
      where u.uid = ? and u.modified = ? and u.revokedAt = ? and u.revokedBefore = ? and b.id is null`,
     [target.collection, id, ...newValues, target.uid, state.userModified, state.revokedAt, state.revokedBefore],
   );
-  const { numAffectedRows } = await connection.database.executeQuery(update);
+  // Even the first attempt may wait for a lock, because only one upload at a time takes this path.
+  const { numAffectedRows } = await context.writeSlots.retryWhileLocked(() => connection.database.executeQuery(update));
   return numAffectedRows === 0n ? undefined : { modified: time };
 }

@@ -2,8 +2,10 @@
  * Stores the small uploads of concurrent users in one transaction of five statements: begin, lock and read, records,
  * sizes, commit. Most uploads are small, and a statement or a commit costs MySQL more than a row.
  *
- * The transaction waits for no user's lock and rejects nothing. It leaves every upload that it cannot simply store to
- * a transaction of its own, so that one user cannot fail or block the others.
+ * The transaction locks every row that it will change without waiting, and rejects nothing. It leaves every upload that
+ * it cannot simply store to a transaction of its own, so that one user cannot fail or block the others. MySQL cannot test
+ * for a lock on a gap or on an index entry alone. If another program holds one, all uploads leave after
+ * `ROW_LOCK_WAIT_SECONDS`.
  */
 
 import { limitedLog } from '../../../platform/log-limit.ts';
@@ -16,14 +18,7 @@ import type { Target, Upload, UploadResult } from '../ports.ts';
 import { sizeOfChanges } from '../rules.ts';
 import { type Context, execute, storedBytesSql } from './database.ts';
 import { decideUpload, type RecordState, type UserState, type UserUpload } from './decisions.ts';
-import {
-  type FinishedWrite,
-  finishWrites,
-  growthOf,
-  type RecordsWrite,
-  touchedBytes,
-  upsertRecords,
-} from './records.ts';
+import { type FinishedWrite, finishWrites, growthOf, type RecordsWrite, upsertRecords } from './records.ts';
 
 /** With up to 32 uploads in a transaction, these limits keep it to a few milliseconds and 2 MB. */
 const RECORDS_MAX = 20;
@@ -50,7 +45,7 @@ export function createSharedUploads(
   // The next transaction starts while this one commits, because a commit mostly waits for the disk.
   const startTransaction = async (uploads: UserUpload[]) => {
     const committing = Promise.withResolvers<void>();
-    const committed = storeTogether(context, uploads, committing.resolve);
+    const committed = context.writeSlots.run(() => storeTogether(context, uploads, committing.resolve));
     await Promise.race([committing.promise, committed]);
     return { committed };
   };
@@ -117,11 +112,15 @@ async function storeAccepted(
 /**
  * Returns no rows for a user who is locked, or who lacks the collection. Every table is read with a lock: the
  * statement's snapshot could be older than a write that commits just before this statement locks that write's user.
- * Records get a shared lock, because InnoDB reads the whole payload of a row that it locks for an update.
+ * InnoDB reads the whole payload of a row that it locks for an update. A record is therefore measured under a shared
+ * lock first, and gets no row if it is large, or if another session has a shared lock too.
  */
 function lockAndRead({ clock }: Context, transaction: Database, uploads: readonly UserUpload[]) {
   const records = uploads.flatMap(({ target, upload }) =>
-    upload.changes.map(({ id }, position) => [target.uid, target.collection, id, position]),
+    upload.changes.map(({ id, payload = '' }, position) => {
+      const storedBytesMax = payload.length + Math.floor(BYTES_MAX / upload.changes.length);
+      return [target.uid, target.collection, id, position, storedBytesMax];
+    }),
   );
   return execute<StateRow>(
     transaction,
@@ -131,11 +130,14 @@ function lockAndRead({ clock }: Context, transaction: Database, uploads: readonl
        if(sent.position > 0, null, exists (select 1 from deletedCollections force index (deletedCollectionsByUser)
          where uid = u.uid for share nowait)) as hasDeletedCollections
      from json_table(?, '$[*]' columns (uid bigint path '$[0]', name varchar(32) path '$[1]',
-         id varchar(64) path '$[2]', position integer path '$[3]')) sent
+         id varchar(64) path '$[2]', position integer path '$[3]', storedBytesMax integer path '$[4]')) sent
        straight_join users u force index (primary) on u.uid = sent.uid
        straight_join collections c force index (primary) on c.uid = u.uid and c.name = sent.name
        left join records r force index (primary) on r.collection = c.number and r.id = sent.id
-     for update of u, c skip locked for share of r nowait`,
+       left join records locked force index (primary) on locked.collection = c.number
+         and locked.id = if(r.bytes <= sent.storedBytesMax, r.id, null)
+     where r.id is null or locked.id is not null
+     for update of u, c, locked skip locked for share of r nowait`,
     [JSON.stringify(records)],
   );
 }
@@ -143,12 +145,10 @@ function lockAndRead({ clock }: Context, transaction: Database, uploads: readonl
 /** @returns undefined unless the upload passes every check, and needs no other change */
 function accept({ quotaBytes }: Context, pending: UserUpload, rows: readonly StateRow[]): AcceptedWrite | undefined {
   const user = rows.find(({ position }) => position === 0);
-  // A lock can be released between two of the upload's rows.
   if (user === undefined || rows.length !== pending.upload.changes.length) return undefined;
   try {
     const { time, changes, needsOwnTransaction } = decideUpload(pending, { user, records: rows }, quotaBytes);
-    const bytes = changes.reduce((sum, change) => sum + touchedBytes(change), 0);
-    if (needsOwnTransaction || bytes > 2 * BYTES_MAX) return undefined;
+    if (needsOwnTransaction) return undefined;
     const { collection, clock } = user;
     return { collection, clock, time, changes, growth: growthOf(changes, clock) };
   } catch (error) {

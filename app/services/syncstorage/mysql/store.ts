@@ -15,6 +15,7 @@ import { type Context, query } from './database.ts';
 import { createPageReader } from './lists.ts';
 import { createReader } from './reader.ts';
 import { assertRecordsDatabase } from './schema.ts';
+import { createWriteSlots, ROW_LOCK_WAIT_SECONDS } from './write-slots.ts';
 import { createUploadProbe, createWriter } from './writer.ts';
 
 /** `unix_timestamp(now(2))` is ambiguous when daylight saving time ends in the server's time zone. */
@@ -57,7 +58,11 @@ export async function openMysqlRecords(options: MysqlOptions): Promise<RecordSto
 }
 
 async function connect({ settings, quotaBytes, log, now }: MysqlOptions) {
-  const pool = await openServicePool(settings, { readOnly: false, checkSession: assertWriter });
+  const pool = await openServicePool(settings, {
+    readOnly: false,
+    checkSession: assertWriter,
+    rowLockWaitSeconds: ROW_LOCK_WAIT_SECONDS,
+  });
   const connection = openMysql(pool);
   await assertRecordsDatabase(connection.database).catch((error: unknown) => {
     pool.close();
@@ -70,6 +75,7 @@ async function connect({ settings, quotaBytes, log, now }: MysqlOptions) {
   };
   const context: Context = {
     connection,
+    writeSlots: createWriteSlots(settings),
     quotaBytes,
     log,
     clock: () => String(now?.() ?? DATABASE_CLOCK),

@@ -10,11 +10,12 @@ import type { Caller, Deletion, Precondition, Target, Upload, UploadResult } fro
 import { type BatchSize, bytesOnDisk, checkQuota, newBatchId } from '../rules.ts';
 import { applyBatch, expireBatches, growBatch, measureReplaced, stageRecords } from './batches.ts';
 import { reclaim } from './cleaner.ts';
-import { type Context, idsOf, LARGE_BYTES, query, withUserLock } from './database.ts';
+import { type Context, idsOf, LARGE_BYTES, query } from './database.ts';
 import { decideUpload, decideWrite, type UploadDecision, type UserState, type UserUpload } from './decisions.ts';
 import { deleteRecords, finishWrites, type Write, writeRecords } from './records.ts';
 import { tryReplaceRecord } from './replace-record.ts';
 import { createSharedUploads } from './shared-uploads.ts';
+import { withUserLock } from './user-lock.ts';
 import { readWriteState } from './write-state.ts';
 
 export function createWriter(context: Context) {
@@ -31,7 +32,7 @@ export function createWriter(context: Context) {
   return {
     upload: createUploader(context),
     delete: (target: Target, { ids, recordId, check }: Deletion) =>
-      withUserLock(context, target, async (transaction) => {
+      withUserLock(context, { ...target, ids }, async (transaction) => {
         const state = await readWriteState(context, transaction, { target, ids });
         const { collection, clock } = state.user;
         const { time, lastModified } = decideWrite(target, state, recordId);
@@ -79,7 +80,9 @@ function createUploader(context: Context): (target: Target, upload: Upload) => P
   };
   return async (target, upload) =>
     (await tryCheaply(target, upload)) ??
-    withUserLock(context, target, (transaction) => storeUpload(context, { transaction, target, upload }));
+    withUserLock(context, { ...target, ids: idsOf(upload.changes) }, (transaction) =>
+      storeUpload(context, { transaction, target, upload }),
+    );
 }
 
 /** Creates the test write of the health check, which uploads a batch and deletes it in one committed transaction. */
