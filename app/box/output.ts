@@ -34,6 +34,8 @@ export interface Output {
 }
 
 export async function openOutput(dataFolder: string): Promise<Output> {
+  // An unhandled write error would end the process once the reader of a pipe exits. The log files still work then.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const systemdLogsFolder = logsFolder();
   const printer = systemdLogsFolder === undefined ? await openPrinter() : undefined;
   const append = createRotatingLog({
