@@ -4,6 +4,8 @@
  */
 
 import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/addresses.ts';
+import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platform/open-files.ts';
+import { PUBLIC_CONNECTIONS_MAX } from '../platform/public-port.ts';
 import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
@@ -149,5 +151,14 @@ function ignoredSettingWarnings(request: StartRequest): readonly string[] {
     ...boxVariables.map((name) => `${name}: is ignored because command-line options were given`),
     ...serviceVariables.map((name) => `${name}: is ignored because the box configures its services itself`),
     ...optionsTakenByNpm(request).map((flag) => `${flag}: is ignored because it went to npm; use npm start -- ${flag}`),
+  ];
+}
+
+/** Warns if the host's limit on open files lowers the limits on connections. */
+export function openFilesWarnings(): readonly string[] {
+  const limit = readOpenFilesLimit();
+  if (limit >= OPEN_FILES_NEEDED) return [];
+  return [
+    `the limit on open files is ${limit}, so the main port keeps only ${fitConnections(PUBLIC_CONNECTIONS_MAX, limit)} connections; for more, raise it to ${OPEN_FILES_NEEDED} with ulimit -n, systemd's LimitNOFILE or Docker's --ulimit nofile`,
   ];
 }

@@ -4,6 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { clientNetwork } from './addresses.ts';
 import { createSiteResolver } from './client-sites.ts';
+import { fitConnections, readOpenFilesLimit } from './open-files.ts';
 
 /** The socket inactivity timeout during a request. */
 export const STALLED_MS = 60_000;
@@ -46,12 +47,10 @@ export interface Connections {
  * The victim is the least recently used connection of the site with the most idle connections. A flood from one site
  * therefore cannot evict other clients before they send a request.
  * @param report logs why a connection was closed
+ * @param configuredMax is lowered if the process cannot open that many files
  */
-export function limitConnections(
-  server: Server,
-  report: (reason: string) => void,
-  connectionsMax: number,
-): Connections {
+export function limitConnections(server: Server, report: (reason: string) => void, configuredMax: number): Connections {
+  const connectionsMax = fitConnections(configuredMax, readOpenFilesLimit());
   /**
    * Open connections, keyed by IP address and port. The socket cannot be the key: with TLS, the `connection` and
    * `request` events have different socket objects.
