@@ -4,6 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { clientNetwork } from './addresses.ts';
 import { createSiteResolver } from './client-sites.ts';
+import { lingerAfterEarlyResponse } from './lingering-close.ts';
 import { fitConnections, readOpenFilesLimit } from './open-files.ts';
 
 /** The socket inactivity timeout during a request. */
@@ -90,6 +91,7 @@ export function limitConnections(server: Server, report: (reason: string) => voi
     socket.once('close', () => connections.get(key)?.socket === socket && connections.delete(key));
   });
   server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
+    lingerAfterEarlyResponse(response);
     const connection = findConnection(socket);
     if (connection === undefined) return;
     activitySequence += 1;

@@ -3,8 +3,10 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { limitConnections } from '../../../app/platform/connection-limit.ts';
 import { forwardingOf } from '../../../app/platform/forwarding.ts';
 import { createHttpServer } from '../../../app/platform/http-server.ts';
 import { SILENT } from '../../support/store-fixture.ts';
@@ -112,6 +114,23 @@ describe.each([
     socket.on('data', (data) => (received += data)).write('x'.repeat(2_000_000) + head('GET /a'));
     await until('the second response', () => received.includes('owner /a'));
   });
+
+  test('a client that is still sending gets a rejection that closes its connection, and the rest is not read', async () => {
+    const storage: RequestListener = (_request, response) => response.writeHead(413, { connection: 'close' }).end('17');
+    const { app, open, storageServer } = await start(isForwarded, { storage });
+    limitConnections(storageServer, () => undefined, CONNECTIONS_MAX);
+    const accepted: Socket[] = [];
+    app.server.on('connection', (socket) => accepted.push(socket));
+    const piece = Buffer.alloc(50_000);
+    for (let count = 0; count < 10; count += 1) {
+      const socket = await open(head('POST /1.5/1', 100_000_000));
+      Readable.from(Array(2000).fill(piece)).pipe(socket);
+      expect(await nextData(socket)).toMatch(/^HTTP\/1.1 413 /);
+      expect(accepted.at(-1)?.destroyed).toBe(false);
+    }
+    await until('the connections to close', () => accepted.every(({ destroyed }) => destroyed));
+    expect(Math.max(...accepted.map(({ bytesRead }) => bytesRead))).toBeLessThan(50_000_000);
+  }, 60_000);
 
   test.each([
     ['a fragment', 'GET /a#/1.5/', '', 'owner'],
