@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { HOUR_MS, MINUTE_MS } from './durations.ts';
 import type { Log } from './log.ts';
 import type { LogFields } from './log-fields.ts';
-import { createRateLimit } from './rate-limit.ts';
+import { createRateLimit, type RateLimit } from './rate-limit.ts';
 import { outsideRequests } from './request-id.ts';
 
 /** Beyond this many keys of one kind, the oldest is forgotten. The total limit still applies. */
@@ -17,6 +17,8 @@ const KEY_LIMIT = { burst: 10, perMinute: 1, keysMax: KEYS_MAX };
  * who repeat a request cannot hide another client's first attempt.
  */
 const TOTAL_LIMIT = { burst: 100, perMinute: 10, keysMax: 2 };
+/** The lines of one kind that an account may cause before the other limits apply. */
+const ACCOUNT_ALLOWANCE = { burst: 50, perMinute: 5, keysMax: KEYS_MAX };
 /** A key is new again after this time without a line. */
 const KEY_MEMORY_MS = HOUR_MS;
 const SUMMARY_AFTER_MS = MINUTE_MS;
@@ -31,6 +33,7 @@ interface KindLimit {
 
 /** The limits belong to the logger, so that all modules of a service share them. */
 const limitsByLog = new WeakMap<Log, Map<string, KindLimit>>();
+const allowancesByLog = new WeakMap<Log, RateLimit>();
 
 /**
  * Returns a logger that drops lines beyond the limits, and logs their number within a minute. Each level and kind of
@@ -48,6 +51,17 @@ export function limitedLog(log: Log, key = '', kind?: string): Log {
     else log[level](fieldsOrMessage, text);
   };
   return { info: writer('info'), warn: writer('warn'), error: writer('error'), fatal: writer('fatal') };
+}
+
+/**
+ * Returns the logger for one line that a signed-in user causes. Within the account's allowance, the line is written
+ * however busy other accounts are. Beyond it, {@link limitedLog} applies.
+ * @param kind one of a fixed set of names, never client input
+ */
+export function accountLog(log: Log, account: string, kind: string): Log {
+  const allowance = allowancesByLog.get(log) ?? createRateLimit({ ...ACCOUNT_ALLOWANCE, now: () => performance.now() });
+  allowancesByLog.set(log, allowance);
+  return allowance.take(`${account} ${kind}`) === 0 ? log : limitedLog(log, account, kind);
 }
 
 /** Logs the pending summaries immediately. Call this before a service exits. */

@@ -7,7 +7,7 @@ import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from
 import { logConnectionFailures } from '../../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import { accountLog, limitedLog } from '../../platform/log-limit.ts';
 import { metricsOf } from '../../platform/metrics.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
@@ -21,7 +21,7 @@ import {
   WRITER_STATUS_PATH,
 } from '../../storage/mysql/replication/protocol.ts';
 import type { WriterRole } from '../../storage/mysql/replication/writer-role.ts';
-import { extractAuditFields, withAudit } from './command-audit.ts';
+import { type AuditFields, extractAuditFields, withAudit } from './command-audit.ts';
 
 /**
  * The request body limit. The largest input is a device message, which is JSON nested in JSON and takes up to three
@@ -37,6 +37,7 @@ const ALWAYS_LOGGED_OUTCOMES = [
   'unlocked',
   'destroyed',
   'deleted',
+  'password-set',
   'banned',
   // The client proved that it knows a password or a code.
   'session',
@@ -143,10 +144,13 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
       metricsOf(log).measure(`commands.${name}`, ms);
-      const limitsLogging = callerName === 'webhead' && couldFloodLog(input.data as object, outcome.outcome);
-      const target = limitsLogging
-        ? limitedLog(log, audit.uid ?? audit.client, `command: ${name} ${outcome.outcome}`)
-        : log;
+      const target = logForCommand(log, {
+        callerName,
+        name,
+        input: input.data as object,
+        outcome: outcome.outcome,
+        audit,
+      });
       target.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
       return outcome;
     };
@@ -159,9 +163,21 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   return app;
 }
 
-/** Whether anyone could flood the log by repeating this request, with the same outcome and without a token. */
-function couldFloodLog(input: { readonly proof?: unknown }, outcome: string): boolean {
-  return input.proof === undefined && !ALWAYS_LOGGED_OUTCOMES.includes(outcome);
+interface FinishedCommand {
+  readonly callerName: string;
+  readonly name: string;
+  readonly input: { readonly proof?: unknown; readonly email?: string };
+  readonly outcome: string;
+  readonly audit: AuditFields;
+}
+
+/** Limits the lines of a command that a client could repeat with the same outcome. */
+function logForCommand(log: Log, { callerName, name, input, outcome, audit }: FinishedCommand): Log {
+  const kind = `command: ${name} ${outcome}`;
+  if (callerName === 'tokenserver') return accountLog(log, input.email ?? '', kind);
+  if (callerName !== 'webhead' || ALWAYS_LOGGED_OUTCOMES.includes(outcome)) return log;
+  const source = audit.uid ?? audit.client ?? '';
+  return input.proof === undefined ? limitedLog(log, source, kind) : accountLog(log, source, kind);
 }
 
 /**

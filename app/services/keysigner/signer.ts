@@ -7,6 +7,7 @@ import { clientPublicKey, missingKeyField } from '../../domain/browserid/public-
 import { ACCESS_TOKEN_SECONDS_MAX, accessTokenSigningInput } from '../../domain/oauth/access-token.ts';
 import type { Log } from '../../platform/log.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
+import { accountLog } from '../../platform/log-limit.ts';
 import type { RateLimit } from '../../platform/rate-limit.ts';
 import type { SignaturePath } from './signature-batch.ts';
 import type { SigningKeys } from './signing-keys.ts';
@@ -191,7 +192,8 @@ function createLimitedSigner({ log, perUid, perCaller, signaturesMax }: SignerOp
     // Check the per-account limit first, so that one busy account cannot exhaust the shared per-caller limit.
     const retryAfter = perUid.take(uid) || perCaller.take(caller);
     if (retryAfter > 0) {
-      log.warn({ audit: 'signature-refused', caller, uid, retryAfter }, 'too many signatures');
+      const message = 'too many signatures';
+      accountLog(log, uid, message).warn({ audit: 'signature-refused', caller, uid, retryAfter }, message);
       return { outcome: 'too-many', retryAfter };
     }
     inFlight += 1;

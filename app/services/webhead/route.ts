@@ -12,7 +12,7 @@ import type { TokenKind } from '../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import { accountLog, limitedLog } from '../../platform/log-limit.ts';
 import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
 import type { LiveToken, SignInRecord } from '../../storage/live-tokens.ts';
 import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
@@ -130,10 +130,16 @@ const NO_PROOF: HawkProof = { authorization: '', method: 'GET', path: '' };
 
 /**
  * Routes whose successful requests are always logged, even without a Hawk or bearer token, because success proves a
- * credential or creates an account. Operators detect a compromised webhead by comparing the number of logged OAuth
- * token requests with the number of signatures that the keysigners made, so no such log line may be dropped.
+ * credential or creates an account. Operators detect a compromised webhead by comparing the number of logged signing
+ * requests with the number of signatures that the keysigners made, so no such log line may be dropped.
  */
-const ALWAYS_LOGGED_PATHS = ['/v1/account/create', '/v1/account/login', '/v1/oauth/token', '/v1/token'];
+const ALWAYS_LOGGED_PATHS = [
+  '/v1/account/create',
+  '/v1/account/login',
+  '/v1/certificate/sign',
+  '/v1/oauth/token',
+  '/v1/token',
+];
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -203,18 +209,21 @@ function withEtag(responseBody: unknown, { request, reply }: { request: FastifyR
 
 /**
  * Logs each POST. GETs are not logged here, because they are mostly polling. The log has the route rather than the URL,
- * which may contain a secret code. Logging is rate-limited for unauthenticated requests, because anyone could otherwise
- * flood the log.
+ * which may contain a secret code. Logging is rate-limited, because anyone could otherwise flood the log.
  */
 function postRequestLogger(path: string, { pathPrefix, log }: RouteDeps) {
   const route = pathPrefix + path;
   const logsEverySuccess = ALWAYS_LOGGED_PATHS.includes(path);
+  const logFor = ({ auth, errno }: FastifyRequest, statusCode: number): Log => {
+    if (logsEverySuccess && statusCode === 200) return log;
+    const uid = (auth as AuthResults[RouteAuthentication])?.account.uid;
+    if (uid === undefined) return limitedLog(log, `${route} ${statusCode} ${errno}`);
+    return accountLog(log, uid, `request: ${route} ${statusCode}`);
+  };
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
     const { statusCode, elapsedTime } = reply;
     const { errno } = request;
-    const mustLog = request.auth !== undefined || (logsEverySuccess && statusCode === 200);
-    const target = mustLog ? log : limitedLog(log, `${route} ${statusCode} ${errno}`);
-    target.info({ route, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
+    logFor(request, statusCode).info({ route, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
     done();
   };
 }

@@ -1,11 +1,14 @@
-/** Floods the public ports of a real box with anonymous requests, and counts its log lines. */
+/** Floods the public ports of a real box with requests, and counts its log lines. */
 
-import { randomBytes } from 'node:crypto';
+import { hkdfSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+// @ts-expect-error it has no types
+import { client as hawk } from '@hapi/hawk';
 import { expect, jest, test } from '@jest/globals';
+import { createAccountsClient } from '../../../app/client/client.ts';
 import { type LogObject, readJsonLine } from '../../../app/platform/log-lines.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { until } from '../../support/until.ts';
@@ -99,6 +102,38 @@ test("commands for random uids cause a limited number of lines, and a user's lin
   expectLimited(lines, { service: 'dbwriter', command: 'verifyEmail' }, 'command: verifyEmail unknown-account');
   expect(lines.filter(({ command }) => command === 'login')).toHaveLength(15);
   expect(lines.filter(({ route }) => route === '/v1/account/login')).toHaveLength(15);
+});
+
+test('a signed-in user causes a limited number of lines, and hides none of another user or kind', async () => {
+  const lines = await linesOf([], async ({ accountsUrl }) => {
+    const signUp = async (email: string) => {
+      const client = createAccountsClient({ url: accountsUrl });
+      const { sessionToken } = await client.createAccount({ email, password: 'a long password', preVerified: true });
+      const info = 'identity.mozilla.com/picl/v1/sessionToken';
+      const keys = Buffer.from(hkdfSync('sha256', Buffer.from(sessionToken, 'hex'), '', info, 64));
+      const credentials = { id: keys.toString('hex', 0, 32), key: keys.subarray(32), algorithm: 'sha256' };
+      return (path: string, payload: object) => {
+        const url = accountsUrl + path;
+        const body = JSON.stringify(payload);
+        const contentType = 'application/json';
+        const { header } = hawk.header(url, 'POST', { credentials, payload: body, contentType });
+        return statusOf(url, { method: 'POST', body, headers: { authorization: header, 'content-type': contentType } });
+      };
+    };
+    const postAsAna = await signUp('ana@example.org');
+    const postAsBen = await signUp('ben@example.org');
+    await flood(() => postAsAna('/v1/account/device', { name: 5 }));
+    await flood(() => postAsAna('/v1/recovery_email/resend_code', {}));
+    await postAsBen('/v1/account/device', { name: 'laptop', type: 'desktop' });
+    await postAsAna('/v1/session/destroy', {});
+  });
+  const request = { service: 'webhead', msg: 'request' };
+  expectLimited(lines, { ...request, statusCode: 400 }, 'request: /v1/account/device 400');
+  const route = '/v1/recovery_email/resend_code';
+  expectLimited(lines, { ...request, route }, `request: ${route} 200`);
+  expectLimited(lines, { service: 'dbwriter', command: 'resendVerifyCode' }, 'command: resendVerifyCode done');
+  const routes = lines.filter(({ msg }) => msg === 'request').map((line) => line['route']);
+  expect(routes.slice(-2)).toEqual(['/v1/account/device', '/v1/session/destroy']);
 });
 
 test('a failing heartbeat causes a limited number of lines', async () => {

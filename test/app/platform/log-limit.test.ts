@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { createLogger, type Log } from '../../../app/platform/log.ts';
-import { limitedLog, summarizeSuppressedLines } from '../../../app/platform/log-limit.ts';
+import { accountLog, limitedLog, summarizeSuppressedLines } from '../../../app/platform/log-limit.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
 
 let lines: Record<string, unknown>[];
@@ -85,3 +85,13 @@ test('one summary a minute counts the suppressed lines, without the field that f
     ]);
     expect(lines[10]).not.toHaveProperty('lostLines');
   }));
+
+test('an account gets 60 lines of a kind, and any number of accounts get their first 50', () => {
+  const request = (uid: string, times: number) => {
+    for (let index = 0; index < times; index += 1) accountLog(log, uid, 'request').info({ uid }, 'request');
+  };
+  request('noisy', 500);
+  expect(lines).toHaveLength(60);
+  for (let index = 0; index < 20; index += 1) request(`user ${index}`, 50);
+  expect(lines).toHaveLength(1060);
+});
