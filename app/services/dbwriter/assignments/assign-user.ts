@@ -10,6 +10,7 @@ import type { AssignmentWriter } from '../../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
 import type { AccountLookup, AccountState } from './accounts.ts';
+import { type CheckKeyChange, createKeyChangeLimit } from './key-changes.ts';
 
 /** Conflicts occur when several of a user's devices sign in at the same time. */
 const MAX_ATTEMPTS = 8;
@@ -24,6 +25,12 @@ interface AssignmentOptions {
   readonly onReplaced?: () => Promise<void>;
   /** The lowest uid to assign. @default 1 */
   readonly minUid?: number;
+  /** The clock of the limit on key changes, in ms. @default - a monotonic clock */
+  readonly now?: () => number;
+}
+
+interface AssignmentDeps extends Required<Omit<AssignmentOptions, 'now'>> {
+  readonly checkKeyChange: CheckKeyChange;
 }
 
 const ALWAYS_FOREIGN: AccountLookup = async () => ({ state: 'foreign' });
@@ -31,9 +38,11 @@ const REVOKED: AssignOutcome = { outcome: 'refused', refusal: 'old-generation' }
 
 export function createAssignmentCommands(store: AssignmentStore, options: AssignmentOptions = {}): AssignmentWriter {
   const { lookUpAccount = ALWAYS_FOREIGN, onReplaced = async () => undefined, minUid = 1 } = options;
+  const checkKeyChange = createKeyChangeLimit(options.now ?? (() => performance.now()));
+  const deps = { lookUpAccount, onReplaced, minUid, checkKeyChange };
   const accountUsers = forWholeAccount(store);
   return {
-    settleUser: (input) => retryOnConflict(() => assignOnce(store, input, { lookUpAccount, onReplaced, minUid })),
+    settleUser: (input) => retryOnConflict(() => assignOnce(store, input, deps)),
     applyAccountEvent: async (event) => {
       if (event.kind === 'delete') await accountUsers.retireUser(event.email);
       else await accountUsers.endOlderCredentials(event.email, { generation: event.generation });
@@ -59,7 +68,7 @@ export async function retryOnConflict<Value>(attempt: () => Promise<Value | unde
 async function assignOnce(
   store: AssignmentStore,
   input: AssignInput,
-  options: Required<AssignmentOptions>,
+  options: AssignmentDeps,
 ): Promise<AssignOutcome | undefined> {
   const { service, email, clientState, newUsers } = input;
   const user = { service, email };
@@ -71,6 +80,7 @@ async function assignOnce(
   // Check the account before writing. Otherwise a revoked credential could take up space on a node, or change the
   // stored hash of the user's encryption key (`clientState`).
   if (isRevoked(await options.lookUpAccount(email), claims)) return REVOKED;
+  if (storedUser !== undefined) options.checkKeyChange(email, storedUser, claims);
   if (result.decision === 'assign')
     return assignUid(store, { user, pattern, seen: storedUser, claims: result.user }, options);
   // Unreachable: a user without a record is always assigned or rejected above.
@@ -102,7 +112,7 @@ interface UidAssignment {
 async function assignUid(
   store: AssignmentStore,
   { user, pattern, seen: storedUser, claims }: UidAssignment,
-  { lookUpAccount, onReplaced, minUid }: Required<AssignmentOptions>,
+  { lookUpAccount, onReplaced, minUid }: AssignmentDeps,
 ): Promise<AssignOutcome | undefined> {
   const assigned = await store.assignUser(user, { seen: storedUser, claims, minUid });
   if (assigned.outcome !== 'assigned') return assigned.outcome === 'no-capacity' ? assigned : undefined;

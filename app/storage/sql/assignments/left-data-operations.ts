@@ -1,6 +1,6 @@
 /**
  * The purge queue in a SQL store: obsolete data that users left on Sync storage nodes. The queue consists of the
- * replaced rows in `users`. They are retained after a purge, because they record which credentials are revoked.
+ * replaced rows in `users`. The newest are retained after a purge, because they record which credentials are revoked.
  */
 
 import { sql } from 'kysely';
@@ -9,7 +9,7 @@ import type { SqlConnection } from '../dialect/dialect.ts';
 import { withStoreErrors } from '../unavailable.ts';
 
 /** Marks a row whose data has been purged. */
-const NO_NODE = 0;
+export const NO_NODE = 0;
 
 export function createLeftDataOperations({
   database,

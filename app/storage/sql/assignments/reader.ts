@@ -11,7 +11,7 @@ import { withStoreErrors } from '../unavailable.ts';
  * Maximum rows read per user: the current row, and older rows whose client states (hashes of former encryption keys)
  * must be rejected.
  */
-const ROWS_MAX = 100;
+export const ROWS_MAX = 100;
 
 /** Creates a reader on an open connection. Closing the reader closes the connection. */
 export function createAssignmentReader(connection: SqlConnection): AssignmentReader {

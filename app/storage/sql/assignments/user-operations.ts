@@ -3,7 +3,7 @@
  * `moved` means that it has changed since.
  */
 
-import type { Transaction } from 'kysely';
+import { sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments/decide-user.ts';
 import { minNewUid } from '../../../domain/assignments/least-uid.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../assignment-ports.ts';
@@ -12,9 +12,10 @@ import type { SqlConnection, SqlStoreContext } from '../dialect/dialect.ts';
 import { lazily } from '../reader.ts';
 import type { Tables } from '../schema.ts';
 import { createTransactionRunner } from '../unavailable.ts';
+import { NO_NODE } from './left-data-operations.ts';
 import { createMoveOperations } from './move-operations.ts';
 import { type ChosenNode, chooseNode, findNode, releaseAssignments, takeSlot } from './node-choice.ts';
-import { createAssignmentReader, findUserInTransaction } from './reader.ts';
+import { createAssignmentReader, findUserInTransaction, ROWS_MAX } from './reader.ts';
 
 type UserOperations = Pick<
   AssignmentStore,
@@ -188,6 +189,7 @@ async function insertUser(
   // Must be later than the user's previous row and the node's last revocation, even if the clock went back.
   const createdAt = Math.max(now, Number(lastCreatedAt ?? 0) + 1, storageNode.revokedBefore + 1);
   await releaseAssignments(transaction, { uids: activeAssignments.map((active) => active.uid), leftAt: createdAt });
+  if (lastCreatedAt !== null) await deleteOldRows(transaction, user.email, storageNode.service);
   await takeSlot(transaction, storageNode.id);
   await transaction
     .insertInto('users')
@@ -203,4 +205,21 @@ async function insertUser(
       keys_changed_at: claims.keysChangedAt || null,
     })
     .execute();
+}
+
+/** Deletes a page of the user's purged rows that are too old for the reader to see. */
+async function deleteOldRows(transaction: Transaction<Tables>, email: string, serviceId: number): Promise<void> {
+  const rows = await transaction
+    .selectFrom('users')
+    .select('uid')
+    .where('email', '=', email)
+    .where('service', '=', serviceId)
+    .where('nodeid', '=', NO_NODE)
+    .orderBy('created_at', 'desc')
+    .orderBy('uid', 'desc')
+    .limit(sql.lit(ROWS_MAX))
+    .offset(sql.lit(ROWS_MAX))
+    .execute();
+  const uids = rows.map(({ uid }) => uid);
+  if (uids.length > 0) await transaction.deleteFrom('users').where('uid', 'in', uids).execute();
 }

@@ -1,6 +1,7 @@
 /** Tests user assignments on SQLite: the conformance suite, plus the guarantees that transactions add. */
 
 import { cp, rm } from 'node:fs/promises';
+import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION } from '../../../../app/domain/assignments/decide-user.ts';
 import type { Store } from '../../../../app/storage/open.ts';
@@ -116,3 +117,23 @@ describe('capacity tracking', () => {
     await close();
   });
 });
+
+test("keeps a user's 100 newest purged rows, and every row that awaits its purge", async () => {
+  const { file, remove } = await temporaryFile();
+  const store = openEmbedded(file);
+  await store.addNode(SERVICE, { node: NODE, capacity: 10 });
+  const user = { service: SERVICE, email: 'ana@a.example' };
+  for (let key = 1; key <= 110; key += 1) {
+    const seen = (await store.findUser(user)).user;
+    const claims = { generation: BigInt(key), keysChangedAt: BigInt(key), clientState: String(1000 + key) };
+    await store.assignUser(user, { seen, claims });
+    if (seen !== undefined && seen.generation > 1n) await store.forgetData(SERVICE, { uid: seen.uid, cursor: '' });
+  }
+  await store.close();
+  const database = new DatabaseSync(file);
+  const rows = database.prepare('SELECT generation FROM users ORDER BY generation').all();
+  database.close();
+  await remove();
+  // The last two rows were not yet purged at the last change.
+  expect(rows.map((row) => row['generation'])).toEqual([1, ...Array.from({ length: 102 }, (_, index) => 9 + index)]);
+}, 60_000);
