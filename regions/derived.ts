@@ -151,8 +151,11 @@ export function bakeLocations(environments: readonly Environment[]): readonly Ba
         kinds: imageKinds(environment, region),
       })),
     );
-  return [...Map.groupBy(locations, ({ account, region }) => `${account} ${region}`).values()].flatMap((duplicates) => {
-    const [first] = duplicates;
-    return first ? [{ ...first, kinds: [...new Set(duplicates.flatMap(({ kinds }) => kinds))] }] : [];
-  });
+  const merged = new Map<string, (typeof locations)[number]>();
+  for (const location of locations) {
+    const key = `${location.account} ${location.region}`;
+    const earlierKinds = merged.get(key)?.kinds ?? [];
+    merged.set(key, { ...location, kinds: [...new Set([...earlierKinds, ...location.kinds])] });
+  }
+  return [...merged.values()];
 }

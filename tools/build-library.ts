@@ -18,7 +18,7 @@ buildSync({
   outfile: `${BUILT_FOLDER}/index.js`,
   bundle: true,
   platform: 'node',
-  target: 'node22',
+  target: 'node20',
   format: 'cjs',
   external: ['aws-cdk-lib', 'constructs'],
   logLevel: 'error',

@@ -58,7 +58,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
     arm64: ['test/e2e/first-boot/arm64.system.test.ts'],
     damage: ['test/app/box/damage/**'],
     container: ['test/e2e/container/**'],
-    package: ['test/e2e/package/{cdk-app,tarball}.system.test.ts'],
+    package: ['test/e2e/package/{cdk-app,oldest-node,tarball}.system.test.ts'],
     // These test the AWS emulation, or deploy whole environments to it.
     rehearsal: [
       'test/tools/moto.system.test.ts',

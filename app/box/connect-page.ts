@@ -6,8 +6,8 @@ import { type ConnectTexts, connectInstructions } from '../services/webhead/page
 import { documentHtml } from '../services/webhead/pages/html.ts';
 import { readPages } from '../services/webhead/pages/pages.ts';
 import { type PageLanguage, pageLanguage, pageTexts } from '../services/webhead/pages/texts.ts';
-import { accountsServiceOf } from './external-accounts.ts';
-import { type ExternalAccounts, MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
+import { accountsServiceOf, MOZILLA_ACCOUNTS } from './accounts-service.ts';
+import type { ExternalAccounts } from './external-accounts-files.ts';
 import { accountPreferences, type Preferences, tokenServerPreference } from './firefox-preferences.ts';
 
 /** What the steps name, as HTML. */

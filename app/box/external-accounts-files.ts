@@ -6,8 +6,6 @@ import * as z from 'zod';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 
-/** The value of `--accounts` for Mozilla's service, which Firefox uses by default. */
-export const MOZILLA_ACCOUNTS = 'mozilla';
 /** The data folder's copy of that service's public keys. */
 export const ACCOUNTS_KEYS_FILE = 'accounts-keys.json';
 /** The users whom the box admits. Backups include everything in `secrets`. */

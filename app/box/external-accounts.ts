@@ -1,63 +1,16 @@
 /**
- * The accounts service of a box (the single-host deployment) that runs with `--accounts` and serves only Sync, and the
- * record that binds the data folder to that service.
+ * The sign-up policy of a box (the single-host deployment) that runs with `--accounts` and serves only Sync, and the
+ * record that binds the data folder to its accounts service.
  */
 
-import * as z from 'zod';
 import type { SignUpPolicy } from '../domain/assignments/admission.ts';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
-import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
-import { pastedUrl } from '../platform/config.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret, secretFilePath } from '../platform/secrets.ts';
+import { accountsServiceOf, MOZILLA_USERS_HOST } from './accounts-service.ts';
 import { type DataFolder, DataFolderInvalid } from './data-folder.ts';
-import { MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
 
-export interface AccountsService {
-  /** The `iss` claim of its access tokens. */
-  readonly issuer: string;
-  /** The server that publishes its keys at `/v1/jwks`. */
-  readonly oauthUrl: string;
-  /** The URL whose host is in the names of Sync users (`UID@HOST`). */
-  readonly apiUrl: string;
-}
-
-const MOZILLA: AccountsService = {
-  issuer: 'https://accounts.firefox.com',
-  oauthUrl: 'https://oauth.accounts.firefox.com',
-  apiUrl: 'https://api.accounts.firefox.com',
-};
-export const MOZILLA_USERS_HOST = new URL(MOZILLA.apiUrl).host;
-
-function isMozilla(text: string): boolean {
-  return (
-    text.toLowerCase().replace(/\/+$/, '') === MOZILLA_ACCOUNTS ||
-    Object.values(MOZILLA).includes(URL.parse(text)?.origin)
-  );
-}
-
-/** Anyone on the path of plain HTTP could replace the keys, and then sync as any user. */
-function isSecureUrl(text: string): boolean {
-  if (!pastedUrl.safeParse(text).success) return false;
-  const { protocol, hostname } = new URL(text);
-  return protocol === 'https:' || isLoopback(withoutBrackets(hostname));
-}
-
-/** Parses to `mozilla` or a URL. */
-export const accountsSetting = z
-  .string()
-  .trim()
-  .refine((text) => isMozilla(text) || isSecureUrl(text), {
-    error: 'mozilla, or the public URL of another picl-idp: https, or http on loopback',
-  })
-  .transform((text) => (isMozilla(text) ? MOZILLA_ACCOUNTS : pastedUrl.parse(text)));
-
-/** @param accounts the value of `--accounts` */
-export function accountsServiceOf(accounts: string): AccountsService {
-  return accounts === MOZILLA_ACCOUNTS ? MOZILLA : { issuer: accounts, oauthUrl: accounts, apiUrl: accounts };
-}
-
-/** The box's settings that this file needs. Their schema imports this file. */
+/** The box's settings that this file needs. */
 interface AccountsConfig {
   readonly BOX_ACCOUNTS?: string | undefined;
   readonly BOX_SIGN_UP?: SignUpPolicy | undefined;

@@ -2,7 +2,8 @@
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ExternalAccounts, MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
+import { MOZILLA_ACCOUNTS } from './accounts-service.ts';
+import type { ExternalAccounts } from './external-accounts-files.ts';
 
 export type Preferences = Readonly<Record<string, string | number | boolean>>;
 

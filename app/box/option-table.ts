@@ -23,7 +23,7 @@ import {
   text,
   userJson,
 } from '../platform/config.ts';
-import { accountsSetting } from './external-accounts.ts';
+import { accountsSetting } from './accounts-service.ts';
 import { parseSmtpServer, type SmtpServer } from './smtp-server.ts';
 
 const smtpServer = text(

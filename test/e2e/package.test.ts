@@ -45,6 +45,13 @@ test('--help loads no package except commander', () => {
   expect(packages).toEqual(['commander']);
 });
 
+test('picl-idp/cdk imports only the settings of the box, and no package that a server needs', () => {
+  const { files, packages } = loadedFrom(['lib/cdk/index.ts'], STATIC_IMPORT, DYNAMIC_IMPORT);
+  expect(packages.sort()).toEqual(['aws-cdk-lib', 'constructs', 'zod']);
+  // Node 20 has neither.
+  expect(files.filter((file) => /'node:sqlite'|\.groupBy\(/.test(readFileSync(file, 'utf8')))).toEqual([]);
+});
+
 test('--help says what this is, and lists the commands in groups, one line each and the single host first', () => {
   const help = execFileSync(process.execPath, ['--no-warnings', 'cli/picl-idp.ts', '--help'], { encoding: 'utf8' });
   expect(help).toContain('Firefox Sync server');

@@ -3,7 +3,8 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
-import { externalAccountsSchema, MOZILLA_ACCOUNTS } from '../../box/external-accounts-files.ts';
+import { MOZILLA_ACCOUNTS } from '../../box/accounts-service.ts';
+import { externalAccountsSchema } from '../../box/external-accounts-files.ts';
 import {
   accountPreferences,
   NO_WELCOME_PAGES,
