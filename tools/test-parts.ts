@@ -77,7 +77,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
     benchmarks: ['test/tools/loadtest/{broken-box,today}.system.test.ts', 'test/tools/bench/rows.system.test.ts'],
     // The default parts have no time for these. The main flows and the checks against data loss stay in `system`.
     'system-extra': [
-      'test/app/box/{busy-ports,closed-output,external-accounts,health,move,one-url,open-files,operators,restored-uids,service-user,storage-capacity}.system.test.ts',
+      'test/app/box/{busy-ports,closed-output,external-accounts,health,hung-processes,move,one-url,open-files,operators,restored-uids,service-user,storage-capacity}.system.test.ts',
       'test/app/box/backups/**',
       'test/app/cassandra/node/identity/**',
       'test/app/cli/{assertions,assignments}.system.test.ts',

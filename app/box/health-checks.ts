@@ -6,6 +6,7 @@ import { get as getByTls } from 'node:https';
 import { dirname, join } from 'node:path';
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
 import { describeFileError, isFileError } from '../platform/file-errors.ts';
+import { findHungProcesses } from '../platform/hung-processes.ts';
 import { missingKeyId, readKeyring } from '../services/dbwriter/keyring.ts';
 import { findFileDamage } from '../storage/sqlite-damage.ts';
 import { checkAccess } from './data-checks.ts';
@@ -48,6 +49,8 @@ interface HealthCheckOptions {
   readonly ca: string | undefined;
   /** Whether the storage service could not start because its port was in use, which leaves users without storage. */
   readonly lacksStorage: boolean;
+  /** Whether the services run in separate processes. */
+  readonly hasChildren: boolean;
 }
 
 export function createHealthChecks({
@@ -57,6 +60,7 @@ export function createHealthChecks({
   keyring,
   ca,
   lacksStorage,
+  hasChildren,
 }: HealthCheckOptions): HealthChecks {
   const checks = new Map<string, () => Promise<void>>();
   for (const { name, heartbeatUrl } of plan.roles) {
@@ -71,12 +75,20 @@ export function createHealthChecks({
   checks.set('databases', () => checkDatabases(databases));
   checks.set('keyring', () => checkKeyring(data.secrets.sealingKeyring, keyring));
   checks.set('secrets', () => checkSecrets(data.secretsFolder));
+  if (hasChildren) checks.set('processes', checkProcesses);
   return checks;
 }
 
 async function checkRole(url: string, ca: string | undefined): Promise<void> {
   const { statusCode } = await httpGet(url, ca);
   if (statusCode !== 200) throw new Error(`${url} responded with ${statusCode}; that service's log has the reason`);
+}
+
+/** Also covers the processes that no heartbeat is sure to reach, such as one of several webhead workers. */
+async function checkProcesses(): Promise<void> {
+  const hung = await findHungProcesses(REQUEST_TIMEOUT_MS);
+  const problems = hung.map(({ name, pid }) => `the ${name} process does not respond; \`kill -9 ${pid}\` restarts it`);
+  if (problems.length > 0) throw new Error(problems.join('\n'));
 }
 
 async function checkDisk(folder: string, databases: readonly string[]): Promise<void> {

@@ -3,7 +3,7 @@
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
 import type { BackupScheduler } from './backups/scheduler.ts';
 import type { BoxCertificate } from './certificate.ts';
-import { type BoxConfig, storeKindOf } from './config.ts';
+import { type BoxConfig, hasSeparateProcesses, storeKindOf } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
 import { type CheckHealth, createHealthChecker } from './health.ts';
 import { createHealthChecks } from './health-checks.ts';
@@ -32,7 +32,8 @@ export function createBoxChecker(plan: BoxPlan, context: MonitoringContext): Che
   // If another program uses the storage port, a development box treats that program as its storage node. A production
   // box does not, so its users have no storage.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
-  const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
+  const hasChildren = hasSeparateProcesses(config);
+  const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage, hasChildren });
   const checkHealth = createHealthChecker(checks, { log: output.log, now: () => performance.now() });
   const checkPublicUrls = watchPublicUrls(publicProbes(config, plan), { ca, log: output.log });
   return () => {

@@ -37,7 +37,7 @@ export function startPeriodicJob({
       if (!succeeded) log.warn({ process: name, ...fields }, 'a periodic job failed and will run again later');
       timer = setTimeout(run, Math.max(0, startedAt + intervalMs - performance.now()));
     };
-    const timeout = setTimeout(() => child?.kill('SIGTERM'), timeoutMs);
+    const timeout = setTimeout(() => child && void terminateProcess(child), timeoutMs);
     child = trySpawn(start, (err) => onExit({ err }, false));
     child?.on('exit', (code, signal) => onExit({ exitCode: code, signal }, code === 0));
   };

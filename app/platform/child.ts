@@ -1,6 +1,7 @@
 /** Supervises a child process: restarts it with backoff when it exits or fails to spawn. */
 
 import type { ChildProcess } from 'node:child_process';
+import { watchForHangs } from './hung-processes.ts';
 import type { Log } from './log.ts';
 import type { LogFields } from './log-fields.ts';
 import { metricsOf } from './metrics.ts';
@@ -50,6 +51,7 @@ export function startChild(options: ChildOptions): Child {
     };
     const spawned = trySpawn(start, (err) => scheduleRestart({ err }, 'failed to spawn a process; retrying'));
     child = spawned;
+    if (spawned !== undefined) watchForHangs(name, spawned);
     spawned?.on('exit', (code, signal) => {
       if (!stopping && isFatalExit?.(code) === true) onFatalExit?.();
       else scheduleRestart({ exitCode: code, signal }, 'a process ended and will be restarted');

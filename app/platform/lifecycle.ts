@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
 import { ConfigError, type Environment } from './config.ts';
+import { respondToPings } from './hung-processes.ts';
 import { createLogger, type Log } from './log.ts';
 import { summarizeSuppressedLines } from './log-limit.ts';
 import { logMetrics } from './metrics.ts';
@@ -56,6 +57,7 @@ export async function runService({
   };
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', fail);
+  respondToPings();
   try {
     reportRestart(name, log);
     const metricsService = process.env[METRICS_SERVICE_VARIABLE];

@@ -41,6 +41,8 @@ export interface Stretcher {
  * total must fit in the 30 s that clients wait for a response.
  */
 const HASH_TIMEOUT_MS = 5_000;
+/** Shorter than the timeout of the whole heartbeat, which would not name the stretcher. */
+const PING_TIMEOUT_MS = 2500;
 
 interface StretchedKeys {
   readonly verifyHash: string;
@@ -139,7 +141,7 @@ export function connectStretcher({
       if (verifierVersion === 0) return hashInProcess(password);
       return { authSalt, verifierVersion, ...(await requestHash({ ...password, verifierVersion })) };
     },
-    isUp: () => acceptsConnections(socketPath),
+    isUp: () => isResponding(socketPath),
     close: async () => {
       socket?.destroy();
     },
@@ -151,13 +153,15 @@ function refusalError({ refused, isOverShare }: { refused: string; isOverShare: 
   return isOverShare ? new TooManyHashes(refused) : new StretcherBusy(`the stretcher refused: ${refused}`);
 }
 
-function acceptsConnections(socketPath: string): Promise<boolean> {
+/**
+ * Ends a new connection, and waits for the stretcher to end its side. Connecting alone would prove nothing, because the
+ * kernel accepts connections for a process that hangs.
+ */
+function isResponding(socketPath: string): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect(socketPath, () => {
-      socket.end();
-      resolve(true);
-    });
-    socket.on('error', () => resolve(false));
+    const socket = connect({ path: socketPath, signal: AbortSignal.timeout(PING_TIMEOUT_MS) });
+    socket.on('end', () => resolve(true)).on('error', () => resolve(false));
+    socket.end().resume();
   });
 }
 
