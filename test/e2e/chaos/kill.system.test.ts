@@ -2,15 +2,24 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
+import { findPorts } from '../../../app/box/ports.ts';
 import { createRandom, type Random } from '../../../tools/prove/workload/random.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { SEED } from '../../support/seed.ts';
 import { until } from '../../support/until.ts';
 import { startWorkload } from './workload.ts';
 
-const KILLS = 20;
-/** Every nth kill targets the box process itself, which the test then restarts. */
-const BOX_KILLED_EVERY = 10;
+/** Every `boxKilledEvery`th kill targets the box process itself, which the test then restarts. */
+const FORMS = [
+  { name: 'one process', form: [], kills: 5, boxKilledEvery: 1, programs: ['box'] },
+  {
+    name: 'separate processes',
+    form: ['--separate-processes'],
+    kills: 20,
+    boxKilledEvery: 10,
+    programs: ['box', 'dbwriter', 'keysigner', 'mail-sink', 'stretcher', 'syncstorage', 'tokenserver', 'webhead'],
+  },
+];
 const BETWEEN_KILLS_MS_MIN = 200;
 const BETWEEN_KILLS_MS_MAX = 1400;
 const RECOVERY_TIMEOUT_MS = 120_000;
@@ -19,24 +28,25 @@ const RENAMERS = 6;
 const ACKNOWLEDGED_PER_KILL_MIN = 10;
 const TEST_TIMEOUT_MS = 600_000;
 
-test(
-  `no acknowledged write is lost after ${KILLS} random process kills`,
-  async () => {
-    let box = await startBox({ parameters: ['--separate-processes'] });
+test.each(FORMS)(
+  'no acknowledged write is lost after $kills random kills, in $name',
+  async ({ form, kills, boxKilledEvery, programs }) => {
+    const ports = await findPorts({ port: 0, 'token-port': 0, 'storage-port': 0 });
+    const parameters = [...form, ...Object.entries(ports).flatMap(([name, port]) => [`--${name}`, String(port)])];
+    let box = await startBox({ parameters });
     const { accountsUrl, dataFolder } = box;
-    const { port } = new URL(accountsUrl);
     const workload = await startWorkload(accountsUrl, { renamers: RENAMERS });
     const random = createRandom(SEED);
     const killed: Record<string, number> = {};
-    const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * KILLS && workload.hasEachKind();
+    const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * kills && workload.hasEachKind();
     try {
-      for (let kill = 1; kill <= KILLS; kill += 1) {
+      for (let kill = 1; kill <= kills; kill += 1) {
         await wait(BETWEEN_KILLS_MS_MIN + random.below(BETWEEN_KILLS_MS_MAX - BETWEEN_KILLS_MS_MIN));
         // A write that is acknowledged only after the last kill proves nothing.
-        if (kill === KILLS) await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
-        if (kill % BOX_KILLED_EVERY === 0) {
+        if (kill === kills) await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
+        if (kill % boxKilledEvery === 0) {
           await box.kill();
-          box = await startBox({ dataFolder, parameters: ['--port', port, '--separate-processes'] });
+          box = await startBox({ dataFolder, parameters });
           killed['box'] = (killed['box'] ?? 0) + 1;
         } else {
           const name = await killOne(box, killed, random);
@@ -48,9 +58,7 @@ test(
       await workload.stop();
       expect(workload.unexpectedErrors).toEqual([]);
       // Check that every kind of process was killed at least once.
-      expect(Object.keys(killed).sort()).toEqual(
-        ['box', 'dbwriter', 'keysigner', 'mail-sink', 'stretcher', 'syncstorage', 'tokenserver', 'webhead'].sort(),
-      );
+      expect(Object.keys(killed).sort()).toEqual(programs);
       await workload.verify(accountsUrl);
       expect(await box.stop()).toBe(0);
     } finally {

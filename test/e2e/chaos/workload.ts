@@ -5,6 +5,9 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { AccountsError } from '../../../app/client/errors.ts';
+import { findAccess } from '../../releases/users.ts';
+import { callStorageNode } from '../../support/storage-node.ts';
+import { keyIdAt, requestStorageToken, type StorageToken, uploadTab } from '../../support/sync-requests.ts';
 
 const PASSWORD = 'a password under fire';
 /** Pause after a failure, because the interrupted request may still reach the store. */
@@ -15,6 +18,8 @@ const BETWEEN_PASSWORDS_MS = 300;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Timeout for the setup and verification requests, which must succeed. */
 const SETUP_TIMEOUT_MS = 90_000;
+/** Two, so that uploads share flushes. */
+const UPLOADERS = 2;
 
 /** Sends a request. The outcome of an unavailable or interrupted request is unknown. Any other error is a bug. */
 type Send = <Result>(request: () => Promise<Result>) => Promise<{ answer: Result } | undefined>;
@@ -22,7 +27,7 @@ type Send = <Result>(request: () => Promise<Result>) => Promise<{ answer: Result
 interface Workload {
   /** The number of acknowledged requests so far. */
   acknowledged(): number;
-  /** Whether at least one sign-up and one sign-out were acknowledged. */
+  /** Whether at least one sign-up, one sign-out and one upload were acknowledged. */
   hasEachKind(): boolean;
   /** The time of the last acknowledgment, in ms since the epoch. */
   lastAcknowledgedAt(): number;
@@ -40,7 +45,13 @@ interface Renamer {
   attempted: number;
 }
 
-/** Starts users who repeatedly rename a device, sign up, or sign in and out. */
+interface Uploader {
+  readonly token: StorageToken;
+  /** The acknowledged records. */
+  readonly ids: string[];
+}
+
+/** Starts users who repeatedly rename a device, upload a record, sign up, or sign in and out. */
 export async function startWorkload(url: string, { renamers }: { renamers: number }): Promise<Workload> {
   const client = clientOf(url);
   const unexpectedErrors: string[] = [];
@@ -97,11 +108,20 @@ export async function startWorkload(url: string, { renamers }: { renamers: numbe
       await wait(BETWEEN_PASSWORDS_MS);
     }
   };
-  const running = Promise.all([...users.map(rename), signUp(), signInAndOut()]);
+  const uploaders = await Promise.all(users.slice(0, UPLOADERS).map((user) => makeUploader(url, user)));
+  const upload = async ({ token, ids }: Uploader) => {
+    for (let id = 0; !stopped; id += 1) {
+      const status = await uploadTab(token, String(id), 'x').catch(() => 503);
+      if (status === 200) ids.push(String(id));
+      else if (status !== 503) unexpectedErrors.push(`an upload got ${status}`);
+      await wait(status === 200 ? BETWEEN_REQUESTS_MS : AFTER_FAILURE_MS);
+    }
+  };
+  const running = Promise.all([...users.map(rename), ...uploaders.map(upload), signUp(), signInAndOut()]);
 
   return {
     acknowledged: () => acknowledged,
-    hasEachKind: () => signedUp.length > 0 && revoked.length > 0,
+    hasEachKind: () => signedUp.length > 0 && revoked.length > 0 && uploaders.every(({ ids }) => ids.length > 0),
     lastAcknowledgedAt: () => lastAcknowledgedAt,
     unexpectedErrors,
     stop: async () => {
@@ -123,6 +143,8 @@ export async function startWorkload(url: string, { renamers }: { renamers: numbe
       }
       for (const sessionToken of revoked)
         await expect(reader.emailStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
+      for (const { token, ids } of uploaders)
+        expect((await callStorageNode(token, { path: '/storage/tabs' })).body).toEqual(expect.arrayContaining(ids));
     },
   };
 }
@@ -133,6 +155,13 @@ async function makeRenamer(url: string): Promise<Renamer> {
   const { sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true });
   const { id } = await client.putDevice(sessionToken, { name: 'name 0', type: 'desktop' });
   return { sessionToken, deviceId: id, acknowledged: 0, attempted: 0 };
+}
+
+async function makeUploader(url: string, { sessionToken }: Renamer): Promise<Uploader> {
+  const { accessToken, rotated } = await findAccess(retryingClientOf(url), sessionToken);
+  const { status, body } = await requestStorageToken(`${url}/1.0/sync/1.5`, accessToken, keyIdAt(rotated));
+  expect(status).toBe(200);
+  return { token: body, ids: [] };
 }
 
 function retryingClientOf(url: string) {
