@@ -38,6 +38,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'storage/lazy-store.ts',
     'storage/sqlite-damage.ts',
     'storage/sqlite-errors.ts',
+    'storage/sqlite-open-files.ts',
+    'storage/sqlite-write-lock.ts',
     ...[
       'connect',
       'completeness',

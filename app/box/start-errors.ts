@@ -6,6 +6,7 @@ import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import { SecretUnavailable } from '../platform/secrets.ts';
 import { SchemaRefused } from '../storage/cassandra/schema-version.ts';
 import { DatabaseIncomplete } from '../storage/completeness.ts';
+import { DatabaseUnwritable } from '../storage/sqlite-errors.ts';
 import { DataFolderInvalid, DataFolderRefused } from './data-folder.ts';
 import { EXIT_USAGE, OptionsRefused } from './options.ts';
 import { PortTaken } from './ports.ts';
@@ -40,5 +41,5 @@ function exitCodeOf(error: unknown): number | undefined {
   // boot.
   if (error instanceof PortTaken)
     return (error.cause as NodeJS.ErrnoException).code === 'EACCES' ? EXIT_CONFIG : EXIT_TEMPORARY;
-  return error instanceof DataFolderRefused ? EXIT_TEMPORARY : undefined;
+  return error instanceof DataFolderRefused || error instanceof DatabaseUnwritable ? EXIT_TEMPORARY : undefined;
 }

@@ -87,7 +87,7 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
   const open = async () => {
     switch (settings.STORE) {
       case 'sqlite':
-        return openSqliteStore(settings.SQLITE_FILE, { ...options, migrate, now });
+        return openSqliteStore(settings.SQLITE_FILE, { ...options, migrate, now, log });
       case 'cassandra':
         return createCassandraStore({
           ...(await connectCassandra({ settings, now, log })),
@@ -106,7 +106,7 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
 
 async function openSqliteStore(
   file: string,
-  { migrate, ...options }: Pick<OpenStoreOptions, 'region' | 'accountsHost' | 'migrate' | 'now'>,
+  { migrate, log, ...options }: Pick<OpenStoreOptions, 'region' | 'accountsHost' | 'migrate' | 'now' | 'log'>,
 ): Promise<Store> {
   const unlock = lockForWriting(file);
   let store: Store | undefined;
@@ -115,7 +115,7 @@ async function openSqliteStore(
     unlock();
   };
   try {
-    const connection = openSqlite({ file, readOnly: false });
+    const connection = openSqlite({ file, readOnly: false, log });
     store = createSqlStore({ connection, ...options });
     assertNoGaps(file, await accountsGaps(file));
     await (migrate ? migrateToLatest(connection.database) : assertSchemaIsCurrent(connection.database));

@@ -1,12 +1,38 @@
-/** Classifies SQLite's errors. It imports nothing, so that the storage service need not load the query builder. */
+/** Classifies SQLite's errors. The storage service uses it too, so it must not import the query builder. */
+
+import { StoreUnavailable } from './errors.ts';
 
 const SQLITE_BUSY = 5;
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. Other errors, such as a missing permission, say nothing about the data. */
 const CORRUPTION_CODES = [11, 26];
 /** The file ends before a page that it should have. */
 const SQLITE_IOERR_SHORT_READ = 522;
+/** `SQLITE_READONLY`, `SQLITE_IOERR` and `SQLITE_FULL`. A quota or a file size limit causes the second. */
+const DISK_CODES = [8, 10, 13];
 /** The primary result code is the low byte of the extended one. */
 const PRIMARY_CODE_MASK = 0xff;
+
+/** A database cannot be written, for a reason that the operator can fix. The message names the file and the fix. */
+export class DatabaseUnwritable extends StoreUnavailable {}
+
+/** Converts the error of a lock or of the disk to {@link DatabaseUnwritable}. Returns any other error unchanged. */
+export function explainWriteError(cause: unknown, file: string): unknown {
+  if (isBusyError(cause))
+    return new DatabaseUnwritable(`${file} is locked by another program, such as sqlite3; close that program`, {
+      cause,
+    });
+  if (isCorruptionError(cause) || !DISK_CODES.includes(extendedCodeOf(cause) & PRIMARY_CODE_MASK)) return cause;
+  return new DatabaseUnwritable(
+    `${file} cannot be written; check that its disk works and is not full or read-only, and that no quota or file size limit is reached`,
+    { cause },
+  );
+}
+
+/** Returns the first of an error and its causes that SQLite has thrown. */
+export function findSqliteError(error: unknown): unknown {
+  if (typeof error !== 'object' || error === null) return undefined;
+  return 'errcode' in error ? error : findSqliteError((error as Error).cause);
+}
 
 /** Whether another connection holds a lock on the database. */
 export function isBusyError(error: unknown): boolean {

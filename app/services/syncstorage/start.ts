@@ -5,6 +5,7 @@ import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
 import type { HttpService, ServiceContext } from '../../platform/lifecycle.ts';
 import type { Log } from '../../platform/log.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
+import { explainWriteError } from '../../storage/sqlite-errors.ts';
 import { createAuthentication } from './authentication.ts';
 import { startCleaning } from './cleaning.ts';
 import { readSyncstorageConfig, type SyncstorageConfig } from './config.ts';
@@ -89,14 +90,20 @@ async function openStore(config: SyncstorageConfig, log: Log): Promise<RecordSto
 
 function openSqliteStore(file: string, config: SyncstorageConfig, log: Log): RecordStore {
   const quotaMib = config.SYNCSTORAGE_QUOTA_MIB;
-  const database = openRecords(file, { finishesCommits: false });
-  const store = createSqliteStore(database, {
-    address: config.SYNCSTORAGE_PUBLIC_URL,
-    quotaBytes: quotaMib === undefined ? undefined : quotaMib * MIB,
-    now: () => toSyncTime(Date.now()),
-  });
-  const checkpoints = startCheckpoints(database, log);
-  return { ...store, admin: { ...store.admin, close: () => checkpoints.stop().then(store.admin.close) } };
+  try {
+    const database = openRecords(file, { finishesCommits: false });
+    const store = createSqliteStore(database, {
+      address: config.SYNCSTORAGE_PUBLIC_URL,
+      quotaBytes: quotaMib === undefined ? undefined : quotaMib * MIB,
+      now: () => toSyncTime(Date.now()),
+      file,
+      log,
+    });
+    const checkpoints = startCheckpoints(database, store.openFiles, log);
+    return { ...store, admin: { ...store.admin, close: () => checkpoints.stop().then(store.admin.close) } };
+  } catch (error) {
+    throw explainWriteError(error, file);
+  }
 }
 
 async function readInternalApiSettings({

@@ -51,5 +51,5 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(context, reader, lease)),
     prune: (options) => withStoreErrors(() => pruneRows(context, options)),
   };
-  return connection.dialect === 'mysql' ? withWriteHealth(withReadBack(store, connection.database), connection) : store;
+  return withWriteHealth(connection.dialect === 'mysql' ? withReadBack(store, connection.database) : store, connection);
 }

@@ -1,19 +1,23 @@
-/** Makes the `ping` of a dbwriter's MySQL store fail while writes fail. */
+/** Makes the `ping` of a dbwriter's SQL store fail while writes fail. */
 
 import { randomBytes } from 'node:crypto';
-import { createWriteProbe } from '../mysql/write-probe.ts';
+import { createWriteProbe, type WriteProbe } from '../mysql/write-probe.ts';
 import { observeFailures } from '../observe-failures.ts';
 import type { AccountStore } from '../ports.ts';
+import { DatabaseUnwritable } from '../sqlite-errors.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
-import { runTransaction } from './unavailable.ts';
+import { runTransaction, withStoreErrors } from './unavailable.ts';
 
 /** More than any command writes, and more than fits into the pages of a new table. */
 const LARGE_BYTES = 262_144;
+/** Anyone can request a heartbeat, and each test write flushes the disk. */
+const SQLITE_PROBE_EVERY_MS = 5000;
 
 export function withWriteHealth<Store extends AccountStore>(store: Store, connection: SqlConnection): Store {
   // No account has this uid. The table of emails is used because it accepts large values.
   const key = { uid: `probe-${randomBytes(8).toString('hex')}`, kind: 'probe' };
-  const probe = createWriteProbe(({ isLarge }) =>
+  const createProbe = connection.dialect === 'mysql' ? createWriteProbe : createSqliteProbe;
+  const probe = createProbe(({ isLarge }) =>
     runTransaction(connection, undefined, async (transaction) => {
       const sealed = isLarge ? 'x'.repeat(LARGE_BYTES) : '';
       const row = { ...key, id: key.uid, sealed, takenAt: 0, minute: 0, failedAt: null };
@@ -26,4 +30,21 @@ export function withWriteHealth<Store extends AccountStore>(store: Store, connec
     await store.ping();
   };
   return { ...observeFailures(store, probe.noteFailure), ping };
+}
+
+/** After a failed write, the check fails until a large test write succeeds, because a small one may still fit. */
+function createSqliteProbe(write: (options: { readonly isLarge: boolean }) => Promise<void>): WriteProbe {
+  let hasFailed = false;
+  let probedAt = Number.NEGATIVE_INFINITY;
+  return {
+    check: async () => {
+      if (!hasFailed && performance.now() - probedAt < SQLITE_PROBE_EVERY_MS) return;
+      await withStoreErrors(() => write({ isLarge: hasFailed }));
+      hasFailed = false;
+      probedAt = performance.now();
+    },
+    noteFailure: (error) => {
+      hasFailed ||= error instanceof DatabaseUnwritable;
+    },
+  };
 }

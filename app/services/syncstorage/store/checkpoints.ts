@@ -9,6 +9,7 @@ import { fsync, openSync, statSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { Worker } from 'node:worker_threads';
 import type { Log } from '../../../platform/log.ts';
+import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
 import { WAL_SIZE_LIMIT_BYTES } from './database.ts';
 
 /** The WAL size at which a commit runs a checkpoint. This is SQLite's default of 4 MiB. */
@@ -62,7 +63,7 @@ function checkpointBacklog(database: DatabaseSync, mode: 'NOOP' | 'PASSIVE'): nu
   return Number(status?.['log']) - Number(status?.['checkpointed']);
 }
 
-export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Promise<void> } {
+export function startCheckpoints(database: DatabaseSync, openFiles: OpenFiles, log: Log): { stop(): Promise<void> } {
   const path = String(database.location());
   // Never closed: closing any descriptor of a file releases the POSIX locks that SQLite holds on it in this process.
   const descriptor = openSync(path, 'r');
@@ -92,6 +93,8 @@ export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Pr
       else if (thread !== undefined) setTimeout(flushWhileCopying, FLUSH_EVERY_MS).unref();
     });
   const startThread = () => {
+    // The thread opens the database by its path.
+    openFiles.check();
     const execArgv = ['--disable-warning=ExperimentalWarning'];
     thread = new Worker(THREAD_SOURCE, { eval: true, workerData: { path, descriptor }, execArgv });
     database.exec('PRAGMA wal_autocheckpoint = 0');
@@ -103,7 +106,7 @@ export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Pr
   };
   const timer = setInterval(() => {
     try {
-      if (performance.now() >= retryAt) check();
+      if (performance.now() >= retryAt && openFiles.problem() === undefined) check();
     } catch (error) {
       fail(error);
     }

@@ -6,7 +6,7 @@ import { inTransaction } from './steps.ts';
 
 export { inTransaction };
 
-/** How long to wait for a database lock. Other processes hold the lock for at most one step of a backup. */
+/** How long to block for another program's lock. The service does so only while it starts. */
 const BUSY_TIMEOUT_MS = 5000;
 const CACHE_KIB = 8192;
 /** The write-ahead log is truncated to this size after a burst. */

@@ -6,11 +6,12 @@
 import { closeSync, fdatasync, fdatasyncSync, openSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { promisify } from 'node:util';
+import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
 
 export interface Flusher {
   /**
-   * Resolves once all earlier commits would survive a host crash. A write must wait for this before it is acknowledged
-   * or shown to a client.
+   * Resolves once all earlier commits would survive a host crash, in the files that the next start will open. A write
+   * must wait for this before it is acknowledged or shown to a client.
    * @param uid the user whose data was written
    */
   flush(uid: number): Promise<void>;
@@ -32,7 +33,7 @@ const flushData: FlushFile = async (descriptor, userCount) =>
   userCount > 1 ? flushInThread(descriptor) : fdatasyncSync(descriptor);
 
 /** Turns off SQLite's flush at each commit. SQLite still flushes around checkpoints, so a crash corrupts nothing. */
-export function createFlusher(database: DatabaseSync, flushFile: FlushFile = flushData): Flusher {
+export function createFlusher(database: DatabaseSync, openFiles: OpenFiles, flushFile: FlushFile = flushData): Flusher {
   const path = database.location();
   // An in-memory database has no file, and so nothing to flush.
   if (path === null)
@@ -57,7 +58,10 @@ export function createFlusher(database: DatabaseSync, flushFile: FlushFile = flu
     for (const uid of waiting) flushing.add(uid);
     waiting.clear();
     nextFlush = undefined;
-    if (lastFlushFailed) resetWal(database);
+    if (lastFlushFailed) {
+      openFiles.check();
+      resetWal(database);
+    }
     try {
       await flushFile(descriptor, userCount);
     } catch (error) {
@@ -65,6 +69,7 @@ export function createFlusher(database: DatabaseSync, flushFile: FlushFile = flu
       throw error;
     }
     lastFlushFailed = false;
+    openFiles.check();
     flushing.clear();
   };
   return {

@@ -4,7 +4,7 @@ import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { DAMAGE_FIX } from '../../../storage/sqlite-damage.ts';
-import { isCorruptionError } from '../../../storage/sqlite-errors.ts';
+import { explainWriteError, findSqliteError, isCorruptionError } from '../../../storage/sqlite-errors.ts';
 import { LIMITS } from '../limits.ts';
 
 const MIB = 1_048_576;
@@ -60,14 +60,18 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
         writeProbe.run(16);
       } catch (cause) {
         hasFailed = true;
-        throw unhealthy('the records cannot be written', `${file}: a test write failed`, cause);
+        throw unhealthy(
+          'the records cannot be written',
+          `${file}: a test write failed`,
+          explainWriteError(cause, String(file)),
+        );
       }
       hasFailed = false;
       probedAt = now();
       return true;
     },
     noteFailure: (error) => {
-      hasFailed ||= (error as { readonly errcode?: number }).errcode !== undefined;
+      hasFailed ||= findSqliteError(error) !== undefined;
       if (isCorruptionError(error)) damage ??= error;
     },
   };

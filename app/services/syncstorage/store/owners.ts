@@ -18,7 +18,8 @@ export interface Owners {
   uidsOf(owner: string): readonly number[];
 }
 
-export function createOwners(database: DatabaseSync): Owners {
+/** @param onFailure receives the error of a claim that could not be stored */
+export function createOwners(database: DatabaseSync, onFailure: (error: unknown) => void): Owners {
   const select = database.prepare('SELECT owner FROM owners WHERE uid = ?');
   const insert = database.prepare('INSERT INTO owners (uid, owner) VALUES (?, ?)');
   const selectUids = database.prepare(
@@ -36,7 +37,8 @@ export function createOwners(database: DatabaseSync): Owners {
       const stored = ownerOf(uid);
       try {
         if (stored === null) insert.run(uid, owner);
-      } catch {
+      } catch (error) {
+        onFailure(error);
         // Users can still read on a full disk. Their next request claims again.
         return null;
       }

@@ -5,6 +5,9 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
+import type { Log } from '../../../platform/log.ts';
+import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite-open-files.ts';
+import { watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
 import type { Caller, RecordStore, Target, Task, Upload, UserOperations } from '../ports.ts';
 import {
   areUploadsRevoked,
@@ -25,6 +28,7 @@ import { createStorageReader, type StorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
 import { journalStatementsInMemory } from './steps.ts';
 import { withTimestampCache } from './timestamp-cache.ts';
+import { createWriteRunner } from './write-failures.ts';
 import { createStorageWriter, type StorageWriter } from './writer.ts';
 
 /** The health check reads and flushes under this uid, which no user has. */
@@ -38,6 +42,10 @@ interface SqliteOptions {
   readonly now: () => number;
   /** @default fdatasync */
   readonly flushFile?: FlushFile;
+  /** The path that the next start will open. @default the database's real path */
+  readonly file?: string;
+  /** Where the store reports that its files were deleted or replaced. */
+  readonly log?: Log;
 }
 
 interface Dependencies {
@@ -55,24 +63,30 @@ interface Dependencies {
 /** Closing the store closes the database. The store exposes its `writer` so that tests can set up data directly. */
 export function createSqliteStore(
   database: DatabaseSync,
-  { address, quotaBytes, now, flushFile }: SqliteOptions,
-): RecordStore & Pick<Dependencies, 'writer'> {
+  { address, quotaBytes, now, flushFile, file = database.location() ?? ':memory:', log }: SqliteOptions,
+): RecordStore & { readonly writer: StorageWriter; readonly openFiles: OpenFiles } {
+  const openFiles = watchOpenFiles(database, { file, log });
   journalStatementsInMemory(database);
   const addresses = saveCurrentAddress(database, address);
-  const { flush, isFlushed, close } = createFlusher(database, flushFile);
+  const writeLock = watchWriteLock(database);
+  const writes = createWriteRunner({ file, openFiles, writeLock });
+  const { flush, isFlushed, close } = createFlusher(database, openFiles, flushFile);
   const uncachedReader = createStorageReader(database, now);
   const { reader, writer } = withTimestampCache({ reader: uncachedReader, writer: createStorageWriter(database, now) });
-  const durably = async (uid: number, write: () => unknown) => {
-    write();
-    await flush(uid);
-  };
+  const durably = (uid: number, write: () => unknown) =>
+    writes.run(() => {
+      write();
+      return flush(uid);
+    });
   const batches = createBatches(database, now);
   const cleaner = createCleaner(database, now);
   const revoked = createRevokedUsers(database, now);
-  const owners = createOwners(database);
+  const owners = createOwners(database, writeLock.noteFailure);
   const health = createStorageHealth(database, { now: () => performance.now() });
   return {
-    users: createUserOperations({ reader, writer, batches, cleaner, revoked, owners, flush, isFlushed, quotaBytes }),
+    users: writes.wrap(
+      createUserOperations({ reader, writer, batches, cleaner, revoked, owners, flush, isFlushed, quotaBytes }),
+    ),
     admin: {
       usageOf: async (uid) => reader.usage(uid),
       ownerOf: async (uid) => owners.ownerOf(uid),
@@ -80,19 +94,24 @@ export function createSqliteStore(
       deleteData: (uid) => durably(uid, () => writer.deleteCollections(uid)),
       revokeUploads: (uid) => durably(uid, () => revoked.add([uid])),
       revokeTokens: (uid, before) => durably(uid, () => revoked.revokeTokens(uid, before)),
-      clean: async () => cleaner.clean(),
+      clean: () => writes.run(cleaner.clean),
       ping: async () => {
+        openFiles.check();
         uncachedReader.userModified(PROBE_UID);
         // The check throws if the store is unhealthy.
-        const madeTestWrite = health.check();
+        const madeTestWrite = await writeLock.run(health.check);
         if (madeTestWrite || !isFlushed(PROBE_UID)) await flush(PROBE_UID);
       },
       close,
     },
     addresses,
     quotaBytes,
-    noteFailure: health.noteFailure,
+    noteFailure: (error) => {
+      writeLock.noteFailure(error);
+      health.noteFailure(error);
+    },
     writer,
+    openFiles,
   };
 }
 

@@ -15,13 +15,16 @@ import {
 } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/file-owner.ts';
-import { isBusyError, isCorruptionError } from '../../sqlite-errors.ts';
+import type { Log } from '../../../platform/log.ts';
+import { explainWriteError, isBusyError, isCorruptionError } from '../../sqlite-errors.ts';
+import { type OpenFiles, watchOpenFiles } from '../../sqlite-open-files.ts';
+import { watchWriteLock } from '../../sqlite-write-lock.ts';
 import type { Tables } from '../schema.ts';
 import type { SqlConnection } from './dialect.ts';
 
 /**
- * How long a connection waits for a locked database. The timeouts are short, because waiting blocks the event loop.
- * Only a checkpoint, recovery or backup can hold the lock, since there is never a second writer.
+ * How long a connection blocks the event loop for a locked database. A writer does so only while it opens. A reader
+ * waits only for a recovery or an exclusive lock, which no program can take once the database is open here.
  */
 const WRITER_BUSY_TIMEOUT_MS = 2000;
 const READER_BUSY_TIMEOUT_MS = 500;
@@ -42,12 +45,19 @@ interface SqliteOptions {
   readonly file: string;
   /** Readers never create the file and cannot write to it. */
   readonly readOnly: boolean;
+  /** Where a writer reports that its files were deleted or replaced. */
+  readonly log?: Log;
 }
 
+/** Runs one of kysely's statements. */
+type RunStatement = <Result>(query: CompiledQuery, execute: () => Promise<Result>) => Promise<Result>;
+
 /** Opens a SQLite database. @throws SQLite's errors, which the caller converts to StoreUnavailable. */
-export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
+export function openSqlite({ file, readOnly, log }: SqliteOptions): SqlConnection {
   const sqlite = readOnly ? openForReading(file) : openForWriting(file);
-  const database = new Kysely<Tables>({ dialect: new EmbeddedDialect(sqlite) });
+  const openFiles = watchOpenFiles(sqlite, { file, readOnly, log });
+  const runStatement = readOnly ? guardReads(openFiles) : guardWrites(sqlite, file, openFiles);
+  const database = new Kysely<Tables>({ dialect: new EmbeddedDialect(sqlite, runStatement) });
   // Reads use a separate connection, because the writer's connection would expose an open transaction's uncommitted
   // data.
   let readConnection = readOnly ? sqlite : undefined;
@@ -72,6 +82,7 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
       const statement = prepare(query);
       const toRow = useArrayResults<Row>(statement);
       return async (parameters: readonly string[]) => {
+        assertNotLost(openFiles);
         const values = statement.get(...parameters);
         return values === undefined ? undefined : toRow(values);
       };
@@ -79,7 +90,10 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
     prepareAll: <Row>(query: { sql: string }) => {
       const statement = prepare(query);
       const toRow = useArrayResults<Row>(statement);
-      return async (parameters: readonly string[]) => statement.all(...parameters).map(toRow);
+      return async (parameters: readonly string[]) => {
+        assertNotLost(openFiles);
+        return statement.all(...parameters).map(toRow);
+      };
     },
     isUniqueViolation: (error) =>
       typeof error === 'object' && error !== null && 'errcode' in error && UNIQUE_VIOLATIONS.has(Number(error.errcode)),
@@ -92,6 +106,34 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
       await database.destroy();
       if (sqlite.isOpen) sqlite.close();
     },
+  };
+}
+
+/** Reads fail too, because a repeated request would otherwise find its rejected write, and report success. */
+function assertNotLost(openFiles: OpenFiles): void {
+  const problem = openFiles.problem();
+  if (problem !== undefined) throw problem;
+}
+
+function guardReads(openFiles: OpenFiles): RunStatement {
+  return async (_query, execute) => {
+    assertNotLost(openFiles);
+    return execute();
+  };
+}
+
+/** Waits for another program's lock, and fails a commit that the next start would not find. */
+function guardWrites(sqlite: DatabaseSync, file: string, openFiles: OpenFiles): RunStatement {
+  const writeLock = watchWriteLock(sqlite);
+  return async ({ query }, execute) => {
+    assertNotLost(openFiles);
+    try {
+      const result = await writeLock.run(execute);
+      if (!sqlite.isTransaction && query.kind !== 'SelectQueryNode') openFiles.check();
+      return result;
+    } catch (error) {
+      throw explainWriteError(error, file);
+    }
   };
 }
 
@@ -128,7 +170,7 @@ function openForWriting(file: string): DatabaseSync {
       PRAGMA cache_size = -${CACHE_KIB}; PRAGMA foreign_keys = OFF`);
   } catch (error) {
     sqlite.close();
-    throw error;
+    throw explainWriteError(error, file);
   }
   return sqlite;
 }
@@ -136,12 +178,14 @@ function openForWriting(file: string): DatabaseSync {
 /** Kysely's SQLite dialect on node:sqlite, with BEGIN IMMEDIATE and transactional DDL. */
 class EmbeddedDialect extends SqliteDialect {
   readonly #sqlite: DatabaseSync;
-  constructor(sqlite: DatabaseSync) {
+  readonly #runStatement: RunStatement;
+  constructor(sqlite: DatabaseSync, runStatement: RunStatement) {
     super({ database: toKyselyDatabase(sqlite) });
+    this.#runStatement = runStatement;
     this.#sqlite = sqlite;
   }
   override createDriver() {
-    return new EmbeddedDriver(this.#sqlite);
+    return new EmbeddedDriver(this.#sqlite, this.#runStatement);
   }
   override createAdapter() {
     return new EmbeddedAdapter();
@@ -158,9 +202,18 @@ class EmbeddedAdapter extends SqliteAdapter {
 
 class EmbeddedDriver extends SqliteDriver {
   readonly #sqlite: DatabaseSync;
-  constructor(sqlite: DatabaseSync) {
+  readonly #runStatement: RunStatement;
+  constructor(sqlite: DatabaseSync, runStatement: RunStatement) {
     super({ database: toKyselyDatabase(sqlite) });
+    this.#runStatement = runStatement;
     this.#sqlite = sqlite;
+  }
+  override async acquireConnection(): Promise<DatabaseConnection> {
+    const connection = await super.acquireConnection();
+    return {
+      executeQuery: (query) => this.#runStatement(query, () => connection.executeQuery(query)),
+      streamQuery: (query, chunkSize) => connection.streamQuery(query, chunkSize),
+    };
   }
   override async beginTransaction(connection: DatabaseConnection) {
     // Clean up a transaction whose rollback failed on a disk error, so that it does not block all later ones.

@@ -11,15 +11,22 @@ import { createAccountsClient } from '../../../../app/client/client.ts';
 import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
 import { findAccess } from '../../../releases/users.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
-import { downloadTab, keyIdAt, requestStorageToken, uploadTab } from '../../../support/sync-requests.ts';
+import {
+  downloadTab,
+  keyIdAt,
+  requestStorageToken,
+  type StorageToken,
+  uploadTab,
+} from '../../../support/sync-requests.ts';
 import { eventually, until } from '../../../support/until.ts';
+import { DATABASE_DAMAGES, replaceByCopy } from './database-damages.ts';
 import { prepareServer, type Run, type Server } from './server.ts';
 
 const ANA = 'a0'.repeat(16);
 const STRANGER = 'b0'.repeat(16);
 const PAGE_BYTES = 4096;
 const FIX =
-  /copy\b.* back|picl-idp restore|chmod|delete it|restart the server|free some space|not full|correct the clock/i;
+  /copy\b.* back|picl-idp restore|chmod|delete it|restart the server|free some space|not full|correct the clock|close that program/i;
 const TIMES = ['before the start', 'while running'] as const;
 
 /** Keeps the file's inode and its first bytes. */
@@ -36,7 +43,15 @@ const DAMAGES: readonly [name: string, damage: (path: string) => void, appliesTo
   ['unreadable', (path) => chmodSync(path, 0)],
   // Not for a write-ahead log, where this looks like the unflushed end that any power failure may leave.
   ['garbage after its first page', (path) => overwrite(path, PAGE_BYTES), /\.sqlite$/],
+  ['replaced by a copy', replaceByCopy, /\.sqlite(-wal|-shm)?$/],
 ];
+
+function linesAbout(run: Run, subject: string): readonly string[] {
+  return run
+    .output()
+    .split('\n')
+    .filter((line) => line.includes(subject));
+}
 
 export function describeDamage(mode: 'local' | 'external'): void {
   jest.setTimeout(1_800_000);
@@ -51,6 +66,7 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
   let server: Server;
   let run: Run | undefined;
   let files: string[];
+  let capacity = 1000;
   let getAccess: () => Promise<{ accessToken: string; rotated: number }>;
 
   const copyFolder = (from: string, to: string) => {
@@ -96,11 +112,7 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
   /** @param subject what a line with the fix must mention */
   async function expectSyncOrNamedFix(started: Run, subject: string): Promise<void> {
     let current = started;
-    const namesFix = () =>
-      current
-        .output()
-        .split('\n')
-        .some((line) => line.includes(subject) && FIX.test(line));
+    const namesFix = () => linesAbout(current, subject).some((line) => FIX.test(line));
     await eventually(
       async () => {
         // Truncating a -shm file kills any process that has it mapped. Restart it once, as Docker or systemd would.
@@ -120,16 +132,16 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
   }
 
   /** Applies the damage to a fresh copy of the folder. */
-  async function startWith(time: (typeof TIMES)[number], damage: () => void): Promise<Run> {
+  async function startWith(time: (typeof TIMES)[number], damage: () => unknown): Promise<Run> {
     await resetFolder();
     if (time === 'while running') {
       const started = await startUntilReady();
       // This fills the heartbeat's caches, which must not hide the damage.
       expect(await heartbeat()).toBe(200);
-      damage();
+      await damage();
       return started;
     }
-    damage();
+    await damage();
     const started = server.start();
     run = started;
     await until(
@@ -168,7 +180,10 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
     files = names.filter((name) => statSync(join(server.folder, name)).isFile()).sort();
     expect(files).toEqual(expect.arrayContaining(['records.sqlite-wal', 'secrets/token-signing.json']));
   });
-  afterEach(() => run?.stop('SIGKILL'));
+  afterEach(async () => {
+    await run?.stop('SIGKILL');
+    await server.endInterference();
+  });
   afterAll(() => {
     server?.close();
     accounts.stop();
@@ -224,6 +239,60 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
       await expectSyncOrNamedFix(started, 'disk');
       await until('the failure', async () => started.exitCode() !== undefined || (await heartbeat()) === 503);
     });
+  });
+
+  /** Each resolves to whether a write to that database is acknowledged. */
+  const writers = {
+    'accounts.sqlite': async () => {
+      try {
+        server.command('nodes', 'update', server.storageUrl, '--capacity', String(++capacity));
+        return true;
+      } catch {
+        return false;
+      }
+    },
+    'records.sqlite': async (token: StorageToken) => (await uploadTab(token, 'probe', 'p')) === 200,
+  };
+
+  describe.each([
+    { database: 'accounts.sqlite', check: 'dbwriter', other: 'records.sqlite' },
+    { database: 'records.sqlite', check: 'storage', other: 'accounts.sqlite' },
+  ] as const)('the database $database', ({ database, check, other }) => {
+    const untilFixIsNamed = (started: Run) =>
+      eventually(async () => expect(linesAbout(started, database).join('\n')).toMatch(FIX));
+
+    test.each([...DATABASE_DAMAGES])('is $name while running', async ({ damage, isTemporary }) => {
+      const started = await startWith('while running', () => undefined);
+      const token = await getToken();
+      await damage(server, database);
+      expect([await writers[database](token), await writers[other](token)]).toEqual([false, true]);
+      // The token server reads the accounts.
+      const expected = check === 'dbwriter' && !isTemporary ? [check, 'tokenserver'] : [check];
+      await eventually(async () => {
+        const response = await fetch(`${server.url}/__heartbeat__`);
+        expect([response.status, await response.json()]).toMatchObject([503, { failing: expected }]);
+      });
+      await untilFixIsNamed(started);
+      if (isTemporary) await server.endInterference();
+      else await started.stop('SIGKILL').then(startUntilReady);
+      await expectHealthySync();
+      expect(await writers[database](token)).toBe(true);
+    });
+
+    test.each(DATABASE_DAMAGES.filter(({ isTemporary }) => isTemporary))(
+      'is $name before the start',
+      async ({ damage }) => {
+        await resetFolder();
+        await damage(server, database);
+        run = server.start();
+        await untilFixIsNamed(run);
+        expect(await heartbeat()).not.toBe(200);
+        await run.stop('SIGKILL');
+        await server.endInterference();
+        await startUntilReady();
+        await expectHealthySync();
+      },
+    );
   });
 
   test('the only storage node is closed and its users are unassigned', async () => {

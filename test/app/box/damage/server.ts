@@ -1,12 +1,14 @@
 /** Runs a release as an unprivileged user, on a small disk of its own, and with a clock that the test can set. */
 
-import { execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, cpSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findPorts } from '../../../../app/box/ports.ts';
+import { terminateProcess } from '../../../../app/platform/child.ts';
 import { buildRelease } from '../../../../cli/release/build.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { descendantProcesses } from '../../../../tools/rigs/processes.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 
@@ -23,8 +25,14 @@ globalThis.Date = class extends RealDate {
   static now = now;
   static [Symbol.hasInstance](value) { return value instanceof RealDate; }
 };`;
+/** Runs SQL on a database, and keeps it open until the input closes. */
+const HOLD_OPEN_SOURCE = `globalThis.database = new (require('node:sqlite').DatabaseSync)(process.argv[1], { timeout: 10000 });
+database.exec(process.argv[2]);
+console.log('done');
+process.stdin.resume();`;
 
 export interface Run {
+  readonly pid: number;
   output(): string;
   isReady(): boolean;
   /** Undefined while the box runs. */
@@ -62,6 +70,15 @@ export async function prepareServer(parameters: readonly string[]) {
     renameSync(join(release, 'clock-offset.new'), join(release, 'clock-offset'));
   };
   setClock(0);
+  let latestRun: Run | undefined;
+  let otherProgram: ChildProcess | undefined;
+  let limitOption = '--fsize=unlimited:';
+  const limitFileSize = async (bytes: number | 'unlimited') => {
+    limitOption = `--fsize=${bytes}:`;
+    if (latestRun === undefined || latestRun.exitCode() !== undefined) return;
+    for (const { pid } of [latestRun, ...(await descendantProcesses(latestRun.pid))])
+      execFileSync('env', [...AS_USER, 'prlimit', `--pid=${pid}`, limitOption]);
+  };
   return {
     url: `http://127.0.0.1:${ports.port}`,
     tokensUrl: `http://127.0.0.1:${ports['token-port']}/1.0/sync/1.5`,
@@ -71,7 +88,25 @@ export async function prepareServer(parameters: readonly string[]) {
     /** A folder outside the small disk. */
     temporary,
     setClock,
-    start: () => startProcess([...node, join(release, 'box.js'), ...dataOption, ...portOptions, ...parameters], env),
+    start: () => {
+      const box = [join(release, 'box.js'), ...dataOption, ...portOptions, ...parameters];
+      latestRun = startProcess('prlimit', [limitOption, 'nsenter', ...node, ...box], env);
+      return latestRun;
+    },
+    /** Applies to the running box, and to later starts. */
+    limitFileSize,
+    /** Lets another program run SQL on a database and keep it open. */
+    holdOpen: async (database: string, sql: string) => {
+      const words = [...node, '--eval', HOLD_OPEN_SOURCE, join(disk, 'data', database), sql];
+      const child = spawn('nsenter', words, { env, stdio: ['pipe', 'pipe', 'inherit'] });
+      otherProgram = child;
+      await until('the other program', () => child.stdout.read() !== null);
+    },
+    /** Undoes `limitFileSize` and `holdOpen`. */
+    endInterference: async () => {
+      if (otherProgram !== undefined) await terminateProcess(otherProgram);
+      await limitFileSize('unlimited');
+    },
     command: (...words: string[]) =>
       execFileSync('nsenter', [...node, join(release, 'picl-idp.js'), ...words, ...dataOption], { env, stdio: 'pipe' }),
     close: () => void holder.stdin.end(),
@@ -90,8 +125,8 @@ function installRelease(folder: string): void {
   execFileSync('chmod', ['-R', 'a+rX', folder]);
 }
 
-function startProcess(parameters: readonly string[], env: NodeJS.ProcessEnv): Run {
-  const child = spawn('nsenter', parameters, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+function startProcess(program: string, parameters: readonly string[], env: NodeJS.ProcessEnv): Run {
+  const child = spawn(program, parameters, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   let exitCode: number | null | undefined;
   for (const stream of [child.stdout, child.stderr])
@@ -102,6 +137,7 @@ function startProcess(parameters: readonly string[], env: NodeJS.ProcessEnv): Ru
     exitCode = code;
   });
   return {
+    pid: Number(child.pid),
     output: () => output,
     isReady: () => /^ready /m.test(output),
     exitCode: () => exitCode,

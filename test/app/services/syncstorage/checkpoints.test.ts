@@ -8,6 +8,7 @@ import { pino } from 'pino';
 import { startCheckpoints } from '../../../../app/services/syncstorage/store/checkpoints.ts';
 import { createCleaner } from '../../../../app/services/syncstorage/store/cleaner.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { watchOpenFiles } from '../../../../app/storage/sqlite-open-files.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
@@ -16,7 +17,7 @@ test('commits stop checkpointing while the backlog is large, resume once it is g
   const folder = tempDir(memoryTmpdir());
   const file = join(folder, 'records.sqlite');
   const database = openRecords(file);
-  const checkpoints = startCheckpoints(database, pino({ enabled: false }));
+  const checkpoints = startCheckpoints(database, watchOpenFiles(database, { file }), pino({ enabled: false }));
   const isInline = () => database.prepare('PRAGMA wal_autocheckpoint').get()?.['wal_autocheckpoint'] !== 0;
   try {
     const snapshot = new DatabaseSync(file, { readOnly: true });

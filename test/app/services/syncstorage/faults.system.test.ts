@@ -1,5 +1,6 @@
 /** Fault-injection tests for the storage service: SIGKILL, a full disk and a locked database. */
 
+import { rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -115,7 +116,18 @@ test('on a full disk, writes get 503 while reads succeed, and writes resume once
   expect(await payloadsOf(ask)).toEqual(['second']);
 });
 
-test("a write waits for a backup's lock", async () => {
+test('once the log and its index are deleted, writes and the heartbeat fail, and earlier writes survive a kill', async () => {
+  expect((await service.user(1)('POST', HISTORY, { body: records('first') })).status).toBe(200);
+  for (const suffix of ['-wal', '-shm']) rmSync(service.file + suffix);
+  expect((await service.user(2)('POST', HISTORY, { body: records('second') })).status).toBe(503);
+  expect((await service.user(1)('DELETE', HISTORY)).status).toBe(503);
+  expect((await fetch(`${service.url()}/__heartbeat__`)).status).toBe(503);
+  await service.kill();
+  await service.start();
+  expect(await payloadsOf(service.user(1))).toEqual(['first']);
+});
+
+test("a write waits for another program's lock", async () => {
   const ask = service.user(1);
   expect((await ask('PUT', `${HISTORY}/one`, { body: { payload: 'before' } })).status).toBe(200);
   const backup = new DatabaseSync(service.file);

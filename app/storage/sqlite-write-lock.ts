@@ -1,0 +1,73 @@
+/**
+ * Waits for another program's write lock without blocking the event loop, which all services of a box may share.
+ * SQLite's own busy timeout sleeps in the calling thread.
+ */
+
+import type { DatabaseSync } from 'node:sqlite';
+import { withTimeout } from '../platform/bounded-calls.ts';
+import { findSqliteError, isBusyError } from './sqlite-errors.ts';
+
+/** Even a reader, such as a backup, holds the write lock for an instant if it finds the log's index being updated. */
+const BUSY_TIMEOUT_MS = 25;
+const POLL_EVERY_MS = 20;
+/** Counted from the first write that met the lock. Later writes fail at once, so that no queue builds up. */
+const MAX_WAIT_MS = 2000;
+
+export interface WriteLock {
+  /** Receives any error. After one that a lock has caused, statements do not block until that lock is released. */
+  noteFailure(error: unknown): void;
+  /** Resolves once the lock that caused the error is released. Rejects with the error after a timeout, or if no lock caused it. */
+  waitAfter(error: unknown): Promise<void>;
+  /** Runs `write`, and runs it again if it had to wait for the lock. */
+  run<Value>(write: () => Value | Promise<Value>): Promise<Value>;
+}
+
+/** Replaces the connection's busy timeout. */
+export function watchWriteLock(database: DatabaseSync): WriteLock {
+  const setBusyTimeout = (ms: number) => database.isOpen && database.exec(`PRAGMA busy_timeout = ${ms}`);
+  setBusyTimeout(BUSY_TIMEOUT_MS);
+  /** Set while another program has the lock. */
+  let isReleasedInTime: Promise<boolean> | undefined;
+
+  const pollUntilReleased = () =>
+    new Promise<boolean>((resolve) => {
+      setBusyTimeout(0);
+      const timer = setInterval(() => {
+        if (isLocked(database)) return;
+        clearInterval(timer);
+        setBusyTimeout(BUSY_TIMEOUT_MS);
+        isReleasedInTime = undefined;
+        resolve(true);
+      }, POLL_EVERY_MS).unref();
+    });
+  const canRetry = (error: unknown) => {
+    if (!isBusyError(findSqliteError(error))) return false;
+    isReleasedInTime ??= withTimeout(pollUntilReleased(), MAX_WAIT_MS).catch(() => false);
+    return isReleasedInTime;
+  };
+  const waitAfter = async (error: unknown) => {
+    if (!(await canRetry(error))) throw error;
+  };
+  return {
+    noteFailure: (error) => void canRetry(error),
+    waitAfter,
+    run: async (write) => {
+      try {
+        return await write();
+      } catch (error) {
+        await waitAfter(error);
+        return write();
+      }
+    },
+  };
+}
+
+function isLocked(database: DatabaseSync): boolean {
+  if (!database.isOpen || database.isTransaction) return false;
+  try {
+    database.exec('BEGIN IMMEDIATE; ROLLBACK');
+    return false;
+  } catch (error) {
+    return isBusyError(error);
+  }
+}

@@ -1,0 +1,168 @@
+/** Both SQLite databases reject writes that the next start would not find, and wait for locks without blocking. */
+
+import { copyFileSync, cpSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as wait } from 'node:timers/promises';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { pino } from 'pino';
+import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { createSqliteStore } from '../../../app/services/syncstorage/store/store.ts';
+import { findLostLog } from '../../../app/storage/sqlite-damage.ts';
+import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { eventually, until } from '../../support/until.ts';
+import { NODE, START, serveStore } from '../services/syncstorage/support/storage-service.ts';
+import { accountOf } from './records.ts';
+import { openEmbedded, openEmbeddedReader } from './sql/temporary.ts';
+
+interface Service {
+  /** Adds one row to the table. @returns whether that was acknowledged */
+  write(id: number): Promise<boolean>;
+  ping(): Promise<unknown>;
+  close(): Promise<unknown>;
+}
+
+let root: string;
+let file: string;
+let logged: string;
+const log = pino(
+  {},
+  {
+    write: (line: string) => {
+      logged += line;
+    },
+  },
+);
+
+beforeEach(() => {
+  root = tempDir(memoryTmpdir());
+  mkdirSync(join(root, 'data'));
+  symlinkSync('data', join(root, 'link'));
+  file = join(root, 'link/test.sqlite');
+  logged = '';
+});
+
+function openAccounts(): Service {
+  const { createAccount, ping, close } = openEmbedded(file, { log });
+  const write = (id: number) =>
+    createAccount(accountOf(id), { replacesUid: undefined, events: [] }).then(
+      () => true,
+      () => false,
+    );
+  return { write, ping, close };
+}
+
+function openStorage(): Service {
+  const options = { address: NODE, quotaBytes: undefined, now: () => START / 10, file, log };
+  const { user, admin, close } = serveStore(createSqliteStore(openRecords(file), options), { ms: START }, {});
+  const write = async (id: number) =>
+    (await user(id)('PUT', '/storage/tabs/a', { body: { payload: 'x' } })).status === 200;
+  return { write, ping: admin.ping, close };
+}
+
+function replaceByCopy(path: string): void {
+  copyFileSync(path, `${path}.copy`);
+  renameSync(`${path}.copy`, path);
+}
+
+describe.each([
+  ['accounts', openAccounts],
+  ['records', openStorage],
+])('the %s', (table, open) => {
+  let service: Service;
+  beforeEach(async () => {
+    service = open();
+    await eventually(service.ping);
+    expect(await service.write(1)).toBe(true);
+  });
+  afterEach(() => service.close());
+
+  async function countAfterCrash(): Promise<unknown> {
+    cpSync(join(root, 'data'), join(root, 'crashed'), { recursive: true });
+    const copy = join(root, 'crashed/test.sqlite');
+    expect(await findLostLog(copy)).toBeUndefined();
+    using database = new DatabaseSync(copy);
+    expect(database.prepare('PRAGMA integrity_check').get()?.['integrity_check']).toBe('ok');
+    return database.prepare(`SELECT count(*) AS count FROM ${table}`).get()?.['count'];
+  }
+
+  test.each([
+    ['the database is replaced', replaceByCopy, ['']],
+    ['the log is replaced', replaceByCopy, ['-wal']],
+    ['the index is replaced', replaceByCopy, ['-shm']],
+    ['all files are replaced', replaceByCopy, ['', '-wal', '-shm']],
+    ['the log is deleted', rmSync, ['-wal']],
+    ['the index is deleted', rmSync, ['-shm']],
+    ['the log and the index are deleted', rmSync, ['-wal', '-shm']],
+  ])('acknowledge no write once %s, and keep earlier ones', async (_name, damage, suffixes) => {
+    for (const suffix of suffixes) damage(file + suffix);
+    expect([await service.write(2), await service.write(2), await service.write(3)]).toEqual([false, false, false]);
+    await expect(service.ping()).rejects.toThrow('deleted or replaced');
+    expect(logged).toMatch(/test\.sqlite.*restart the server/);
+    // The write that revealed the damage may be stored.
+    expect([1, 2]).toContain(await countAfterCrash());
+  });
+
+  test('are saved without a request if an older log replaces theirs', async () => {
+    copyFileSync(`${file}-wal`, join(root, 'older'));
+    expect(await service.write(2)).toBe(true);
+    renameSync(join(root, 'older'), `${file}-wal`);
+    await until('the checkpoint', () => logged.includes('All earlier writes are saved'));
+    expect(await countAfterCrash()).toBe(2);
+  });
+
+  test("are saved from a deleted log once a backup's snapshot ends", async () => {
+    using backup = new DatabaseSync(file, { readOnly: true });
+    backup.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+    expect(await service.write(2)).toBe(true);
+    await service.ping();
+    rmSync(`${file}-wal`);
+    await until('the warning', () => logged.includes('not yet saved'));
+    backup.exec('COMMIT');
+    await until('the checkpoint', () => logged.includes('All earlier writes are saved'));
+    expect(await countAfterCrash()).toBe(2);
+  });
+
+  test('accept no write while a link leads to a copy of their folder', async () => {
+    const linkTo = (name: string) => {
+      symlinkSync(name, join(root, 'new'));
+      renameSync(join(root, 'new'), join(root, 'link'));
+    };
+    cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true });
+    linkTo('copy');
+    expect(await service.write(2)).toBe(false);
+    linkTo('data');
+    await eventually(service.ping);
+    expect(await service.write(3)).toBe(true);
+  });
+
+  test('leave the event loop running while writes wait for a lock', async () => {
+    using other = new DatabaseSync(file);
+    other.exec('BEGIN IMMEDIATE');
+    const writes = Promise.all([2, 3, 4].map(service.write));
+    expect(await Promise.race([writes, wait(100, 'waiting')])).toBe('waiting');
+    other.exec('COMMIT');
+    expect(await writes).toEqual([true, true, true]);
+  });
+
+  test('are unhealthy until a lasting lock is released', async () => {
+    using other = new DatabaseSync(file);
+    other.exec('BEGIN IMMEDIATE');
+    expect(await service.write(2)).toBe(false);
+    await service.ping().catch((err: unknown) => log.error({ err }));
+    expect(logged).toContain('test.sqlite is locked by another program');
+    other.exec('COMMIT');
+    await service.ping();
+    expect(await service.write(2)).toBe(true);
+  });
+});
+
+test('a reader of replaced accounts fails, even if no writer notices', async () => {
+  const writer = openAccounts();
+  await eventually(writer.ping).finally(writer.close);
+  const reader = openEmbeddedReader(file);
+  await reader.ping();
+  replaceByCopy(file);
+  await eventually(() => expect(reader.ping()).rejects.toThrow('deleted or replaced')).finally(reader.close);
+});
