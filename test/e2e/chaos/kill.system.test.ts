@@ -1,111 +1,16 @@
-/** Chaos test that kills processes under load, then checks that the box recovers and loses no acknowledged write. */
+/** `kill -9` under load, for a box with separate processes. */
 
-import { setTimeout as wait } from 'node:timers/promises';
-import { expect, test } from '@jest/globals';
-import { findPorts } from '../../../app/box/ports.ts';
-import { createRandom, type Random } from '../../../tools/prove/workload/random.ts';
-import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
-import { SEED } from '../../support/seed.ts';
-import { until } from '../../support/until.ts';
-import { startWorkload } from './workload.ts';
+import { test } from '@jest/globals';
+import { killUnderLoad, TEST_TIMEOUT_MS } from './kill-under-load.ts';
 
-/** Every `boxKilledEvery`th kill targets the box process itself, which the test then restarts. */
-const FORMS = [
-  { name: 'one process', form: [], kills: 5, boxKilledEvery: 1, programs: ['box'] },
-  {
-    name: 'separate processes',
-    form: ['--separate-processes'],
-    kills: 20,
-    boxKilledEvery: 10,
-    programs: ['box', 'dbwriter', 'keysigner', 'mail-sink', 'stretcher', 'syncstorage', 'tokenserver', 'webhead'],
-  },
-];
-const BETWEEN_KILLS_MS_MIN = 200;
-const BETWEEN_KILLS_MS_MAX = 1400;
-const RECOVERY_TIMEOUT_MS = 120_000;
-const RENAMERS = 6;
-/** The test waits for this many acknowledged requests per kill, however long they take. */
-const ACKNOWLEDGED_PER_KILL_MIN = 10;
-const TEST_TIMEOUT_MS = 600_000;
-
-test.each(FORMS)(
-  'no acknowledged write is lost after $kills random kills, in $name',
-  async ({ form, kills, boxKilledEvery, programs }) => {
-    const ports = await findPorts({ port: 0, 'token-port': 0, 'storage-port': 0 });
-    const parameters = [...form, ...Object.entries(ports).flatMap(([name, port]) => [`--${name}`, String(port)])];
-    let box = await startBox({ parameters });
-    const { accountsUrl, dataFolder } = box;
-    const workload = await startWorkload(accountsUrl, { renamers: RENAMERS });
-    const random = createRandom(SEED);
-    const killed: Record<string, number> = {};
-    const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * kills && workload.hasEachKind();
-    try {
-      for (let kill = 1; kill <= kills; kill += 1) {
-        await wait(BETWEEN_KILLS_MS_MIN + random.below(BETWEEN_KILLS_MS_MAX - BETWEEN_KILLS_MS_MIN));
-        // A write that is acknowledged only after the last kill proves nothing.
-        if (kill === kills) await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
-        if (kill % boxKilledEvery === 0) {
-          await box.kill();
-          box = await startBox({ dataFolder, parameters });
-          killed['box'] = (killed['box'] ?? 0) + 1;
-        } else {
-          const name = await killOne(box, killed, random);
-          killed[name] = (killed[name] ?? 0) + 1;
-        }
-      }
-      const healedFrom = Date.now();
-      await waitForRecovery({ url: accountsUrl, acknowledgedAfter: healedFrom, people: workload });
-      await workload.stop();
-      expect(workload.unexpectedErrors).toEqual([]);
-      // Check that every kind of process was killed at least once.
-      expect(Object.keys(killed).sort()).toEqual(programs);
-      await workload.verify(accountsUrl);
-      expect(await box.stop()).toBe(0);
-    } finally {
-      await workload.stop();
-      await box.stop();
-    }
-  },
+test(
+  'no acknowledged write is lost after 20 random process kills',
+  () =>
+    killUnderLoad({
+      form: ['--separate-processes'],
+      kills: 20,
+      boxKilledEvery: 10,
+      programs: ['box', 'dbwriter', 'keysigner', 'mail-sink', 'stretcher', 'syncstorage', 'tokenserver', 'webhead'],
+    }),
   TEST_TIMEOUT_MS,
 );
-
-/** Kills a child process of the kind that has been killed least often. @returns its program name */
-async function killOne(box: TestBox, killed: Readonly<Record<string, number>>, random: Random): Promise<string> {
-  for (;;) {
-    const processes = (await box.processes()).flatMap(({ pid, command }) => {
-      const [, name] = /([a-z-]+)\.js/.exec(command) ?? [];
-      return name === undefined ? [] : [{ pid, name, order: (killed[name] ?? 0) + random.fraction() }];
-    });
-    const [chosen] = processes.sort((one, other) => one.order - other.order);
-    if (chosen !== undefined) {
-      try {
-        process.kill(chosen.pid, 'SIGKILL');
-        return chosen.name;
-      } catch {
-        // The process has just exited with its parent, so pick another.
-      }
-    }
-    await wait(BETWEEN_KILLS_MS_MIN);
-  }
-}
-
-async function waitForRecovery({
-  url,
-  acknowledgedAfter,
-  people: workload,
-}: {
-  url: string;
-  acknowledgedAfter: number;
-  people: { lastAcknowledgedAt(): number };
-}): Promise<void> {
-  const deadline = Date.now() + RECOVERY_TIMEOUT_MS;
-  for (;;) {
-    const status = await fetch(`${url}/__heartbeat__`).then(
-      (response) => response.status,
-      () => 0,
-    );
-    if (status === 200 && workload.lastAcknowledgedAt() > acknowledgedAfter) return;
-    if (Date.now() > deadline) throw new Error(`the box did not recover: the heartbeat responded with ${status}`);
-    await wait(100);
-  }
-}
