@@ -1,6 +1,6 @@
 /** Implements `picl-idp backups restore`, which runs `picl-idp restore` on a box's instance. */
 
-import { ACCOUNTS_NOT_KEPT } from '../../app/cli/backup/manifest.ts';
+import { ACCOUNTS_NOT_KEPT } from '../../app/box/archive/manifest.ts';
 import type { Output } from '../../app/cli/options.ts';
 import { tableLines } from '../../app/cli/table-lines.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';

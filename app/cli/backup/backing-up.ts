@@ -7,6 +7,15 @@ import { existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { packFiles } from '../../box/archive/archive.ts';
+import { checkFreeSpace, explainFullDisk, formatByteSize } from '../../box/archive/disk.ts';
+import {
+  BACKUPS_FILE,
+  BackupRefused,
+  MANIFEST_FILE,
+  quoteUntrusted,
+  writeManifest,
+} from '../../box/archive/manifest.ts';
 import {
   ACCOUNTS_FILE,
   DATABASES,
@@ -20,12 +29,9 @@ import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
-import { packFiles } from './archive.ts';
 import { type BackupSummary, checkCopy, operatorNotes } from './checking.ts';
 import { type CopiedFiles, copyData } from './copying.ts';
-import { checkFreeSpace, explainFullDisk, formatByteSize } from './disk.ts';
 import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
-import { BACKUPS_FILE, BackupRefused, MANIFEST_FILE, quoteUntrusted, writeManifest } from './manifest.ts';
 import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { isS3Url, uploadToS3 } from './s3.ts';

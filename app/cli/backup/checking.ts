@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { BackupRefused, USER_LIST_FILE } from '../../box/archive/manifest.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
 import { findSecretProblems } from '../../box/folder-secrets.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
@@ -19,7 +20,6 @@ import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from '
 import { hasUsableAllowList } from './allow-list.ts';
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
 import { readFolderKeyring } from './keyrings.ts';
-import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
 import { KEYRING } from './secrets.ts';
 import { readUserList } from './user-list.ts';
 

@@ -6,6 +6,13 @@ import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
 import { SIGN_UP_FILE } from '../../box/access-files.ts';
 import { ADMIN_TOKEN_FILE } from '../../box/admin/token-file.ts';
+import {
+  BACKUPS_FILE,
+  BackupRefused,
+  PLAIN_FOLDERS,
+  sizeLimitFor,
+  USER_LIST_FILE,
+} from '../../box/archive/manifest.ts';
 import { BACKUP_HISTORY_FILE } from '../../box/backups/history.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
 import { isPresent } from '../../box/folder-secrets.ts';
@@ -15,7 +22,6 @@ import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import { OLD_NODE_SECRETS_MARKER } from '../../box/restore/replacing.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
 import { isCorruptionError } from '../../storage/sqlite-errors.ts';
-import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
 import { usesMysql, writeUserList } from './mysql.ts';
 
 const BUSY_TIMEOUT_MS = 5000;

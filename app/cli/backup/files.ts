@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { appendFile, lstat, readdir, readFile, rm } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { BACKUPS_FILE } from '../../box/archive/manifest.ts';
 import { realPathOf } from '../../box/restore/layout.ts';
 import { assertWritable, findServiceOwner, setOwner } from '../../box/restore/ownership.ts';
 import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
-import { BACKUPS_FILE } from './manifest.ts';
 
 const ID_BYTES = 16;
 /** Matches the hidden folder that exists next to a backup file while the backup runs. */

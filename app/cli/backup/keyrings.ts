@@ -4,12 +4,12 @@
  */
 
 import { join } from 'node:path';
+import { BackupRefused } from '../../box/archive/manifest.ts';
 import { ACCOUNTS_FILE } from '../../box/restore/layout.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { decodeKeyring, keyringSecret, missingKeyId } from '../../services/dbwriter/keyring.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
-import { BackupRefused } from './manifest.ts';
 import { KEYRING, readSecretFile } from './secrets.ts';
 
 interface KeyringChoice {

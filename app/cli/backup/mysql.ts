@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { BackupRefused, USER_LIST_FILE } from '../../box/archive/manifest.ts';
 import { MYSQL_STORE_FILE } from '../../box/data-folder.ts';
 import { type BoxMysql, openBoxMysql, writeStoreFile } from '../../box/mysql/open.ts';
 import { testKeyring } from '../../box/mysql/ownership.ts';
@@ -14,7 +15,6 @@ import type { Database } from '../../storage/sql/schema.ts';
 import { isUsableStore } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { hasAllKeys, readFolderKeyring, undecryptableWarnings } from './keyrings.ts';
-import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
 import { KEYRING } from './secrets.ts';
 import { readUserList, type UserList } from './user-list.ts';
 

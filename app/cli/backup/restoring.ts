@@ -7,6 +7,18 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { unpackInto } from '../../box/archive/archive.ts';
+import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
+import {
+  ACCOUNTS_NOT_KEPT,
+  BACKUPS_FILE,
+  type BackupManifest,
+  BackupRefused,
+  isOfLocalAccounts,
+  MANIFEST_FILE,
+  PLAIN_FOLDERS,
+  USER_LIST_FILE,
+} from '../../box/archive/manifest.ts';
 import {
   ACCOUNTS_FILE,
   DATABASES,
@@ -34,22 +46,10 @@ import {
   usersWithData,
 } from './accounts.ts';
 import { stageAllowList } from './allow-list.ts';
-import { unpackInto } from './archive.ts';
 import { checkDatabases } from './checking.ts';
 import { checkpointDatabase, immutableUri, isIntact } from './databases.ts';
-import { checkFreeSpace, explainFullDisk } from './disk.ts';
 import { isBackupRecorded, withCleanup } from './files.ts';
 import { chooseKeyring } from './keyrings.ts';
-import {
-  ACCOUNTS_NOT_KEPT,
-  BACKUPS_FILE,
-  type BackupManifest,
-  BackupRefused,
-  isOfLocalAccounts,
-  MANIFEST_FILE,
-  PLAIN_FOLDERS,
-  USER_LIST_FILE,
-} from './manifest.ts';
 import { matchCurrentAccounts, usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { prepareRestoredRecords } from './records.ts';

@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as z from 'zod';
+import { BackupRefused } from '../../box/archive/manifest.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
 import { RECORDS_FILE } from '../../box/restore/layout.ts';
 import { isReadOnly } from '../../box/restore/ownership.ts';
@@ -16,7 +17,6 @@ import { createSigningSecret, signingSecretSchema } from '../../domain/assignmen
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { decodeText } from '../../platform/user-json.ts';
 import { createKeySet } from '../../services/keysigner/key-set.ts';
-import { BackupRefused } from './manifest.ts';
 
 export const KEYRING = 'secrets/sealing-keyring.json';
 /** The file with the secrets that the token server shares with Sync storage nodes. */

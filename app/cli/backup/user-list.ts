@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
-import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
+import { BackupRefused, USER_LIST_FILE } from '../../box/archive/manifest.ts';
 import { readSecretFile } from './secrets.ts';
 
 const userListSchema = z.object({

@@ -2,12 +2,12 @@
 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { unpackInto } from '../../box/archive/archive.ts';
+import { explainFullDisk } from '../../box/archive/disk.ts';
+import { BackupRefused } from '../../box/archive/manifest.ts';
 import { type Output, progressLine } from '../options.ts';
-import { unpackInto } from './archive.ts';
 import { checkCopy, operatorNotes } from './checking.ts';
-import { explainFullDisk } from './disk.ts';
 import { withWorkFolder } from './files.ts';
-import { BackupRefused } from './manifest.ts';
 import { createProgressReporter } from './progress.ts';
 import { SIGNING_KEYS } from './secrets.ts';
 import { openSource, PIPE } from './streams.ts';

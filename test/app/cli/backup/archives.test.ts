@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { unpackInto } from '../../../../app/cli/backup/archive.ts';
-import { readTar, TAR_END, tarHeader, tarPadding } from '../../../../app/cli/backup/tar.ts';
+import { unpackInto } from '../../../../app/box/archive/archive.ts';
+import { readTar, TAR_END, tarHeader, tarPadding } from '../../../../app/box/archive/tar.ts';
 import { command } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
 

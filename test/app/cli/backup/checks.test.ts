@@ -5,8 +5,8 @@ import { mkdir, open, readdir, readFile, rm, stat, symlink, writeFile } from 'no
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { packFiles } from '../../../../app/cli/backup/archive.ts';
-import { writeManifest } from '../../../../app/cli/backup/manifest.ts';
+import { packFiles } from '../../../../app/box/archive/archive.ts';
+import { writeManifest } from '../../../../app/box/archive/manifest.ts';
 import { createKeyring } from '../../../../app/services/dbwriter/keyring.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';

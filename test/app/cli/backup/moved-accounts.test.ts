@@ -3,8 +3,8 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { packFiles } from '../../../../app/cli/backup/archive.ts';
-import { writeManifest } from '../../../../app/cli/backup/manifest.ts';
+import { packFiles } from '../../../../app/box/archive/archive.ts';
+import { writeManifest } from '../../../../app/box/archive/manifest.ts';
 import { ANAS, command, fillRecords, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, makeUnrelatedBox, type StoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
 import { accountOf } from '../../storage/records.ts';

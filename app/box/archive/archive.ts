@@ -7,8 +7,8 @@ import { dirname, join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { constants, createGunzip, createGzip } from 'node:zlib';
-import { DATABASES, realPathOf } from '../../box/restore/layout.ts';
-import { makeFolder, type Owner } from '../../box/restore/ownership.ts';
+import { DATABASES, realPathOf } from '../restore/layout.ts';
+import { makeFolder, type Owner } from '../restore/ownership.ts';
 import { checkFreeSpace } from './disk.ts';
 import {
   type BackupManifest,
