@@ -6,10 +6,11 @@
 import { lstatSync } from 'node:fs';
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type * as z from 'zod';
 import { createSigningSecret, signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { isSecretMode, writeSecretFile } from '../platform/secret-file.ts';
-import { createPairSecrets, readJsonSecret, readPairSecrets, SecretUnavailable } from '../platform/secrets.ts';
-import { createKeyring, readKeyring } from '../services/dbwriter/keyring.ts';
+import { createPairSecrets, pairSecrets, readJsonSecret, SecretUnavailable } from '../platform/secrets.ts';
+import { createKeyring, keyringSecret } from '../services/dbwriter/keyring.ts';
 import { createKeySet, keySetSchema } from '../services/keysigner/key-set.ts';
 
 export const RESTORE_HINT =
@@ -18,15 +19,14 @@ export const RESTORE_HINT =
 interface FolderSecret {
   readonly file: string;
   readonly create: () => unknown;
-  /** Validates the secret. @throws SecretUnavailable */
-  readonly read: (reference: string) => Promise<unknown>;
+  readonly schema: z.ZodType;
   /** Why stored data needs this secret. If unset, the secret can be regenerated. */
   readonly neededFor?: string;
 }
 
 /** A secret that authenticates calls from one service to another. */
 function pairSecret(name: string): FolderSecret {
-  return { file: `${name}.json`, create: () => createPairSecrets(name), read: readPairSecrets };
+  return { file: `${name}.json`, create: () => createPairSecrets(name), schema: pairSecrets };
 }
 
 /**
@@ -34,20 +34,20 @@ function pairSecret(name: string): FolderSecret {
  * become invalid.
  */
 function keySet(file: string): FolderSecret {
-  return { file, create: () => createKeySet(Date.now()), read: (reference) => readJsonSecret(reference, keySetSchema) };
+  return { file, create: () => createKeySet(Date.now()), schema: keySetSchema };
 }
 
 const SECRETS = {
   sealingKeyring: {
     file: 'sealing-keyring.json',
     create: createKeyring,
-    read: readKeyring,
+    schema: keyringSecret,
     neededFor: 'the accounts are encrypted with this keyring, and no user can sign in without it',
   },
   tokenSigning: {
     file: 'token-signing.json',
     create: createSigningSecret,
-    read: (reference) => readJsonSecret(reference, signingSecretSchema),
+    schema: signingSecretSchema,
     neededFor: 'it holds the secrets of the storage nodes, and no user can sync without it',
   },
   webheadToDbwriter: pairSecret('webhead-dbwriter'),
@@ -102,13 +102,15 @@ interface SecretProblem {
 /**
  * Reads every secret, and changes nothing. The start, the health check and backups all use this.
  * @param dataPath the path of an existing database, or undefined on the first start.
+ * @param read validates one secret, and throws SecretUnavailable
  */
 export async function findSecretProblems(
   folder: string,
   dataPath: string | undefined,
+  read: (reference: string, schema: z.ZodType) => Promise<unknown> = readJsonSecret,
 ): Promise<readonly SecretProblem[]> {
   const problems: SecretProblem[] = [];
-  for (const { file, read, neededFor } of Object.values<FolderSecret>(SECRETS)) {
+  for (const { file, schema, neededFor } of Object.values<FolderSecret>(SECRETS)) {
     const path = join(folder, file);
     const isNeeded = dataPath !== undefined && neededFor !== undefined;
     if (!isPresent(path)) {
@@ -118,7 +120,7 @@ export async function findSecretProblems(
       problems.push({ file, message, stopsStart: isNeeded });
       continue;
     }
-    await read(`file:${path}`).catch((error: unknown) => {
+    await read(`file:${path}`, schema).catch((error: unknown) => {
       if (!(error instanceof SecretUnavailable)) throw error;
       const fix = isNeeded ? RESTORE_HINT : 'Delete it, and the next start creates a new one';
       // An error with a `cause` is a file access error, and its message already includes the fix.

@@ -73,7 +73,10 @@ export function replaceFileSync(path: string, create: (temporary: string) => voi
 /** Makes the content of a file, or the new and renamed entries of a folder, survive a crash of the host. */
 export async function flushToDisk(path: string): Promise<void> {
   const handle = await open(path, 'r');
-  await handle.sync().finally(() => handle.close());
+  await handle
+    .sync()
+    .catch(ignoreUnsupportedFlush)
+    .finally(() => handle.close());
 }
 
 /** The synchronous version of {@link flushToDisk}. */
@@ -81,7 +84,15 @@ export function flushToDiskSync(path: string): void {
   const descriptor = openSync(path, 'r');
   try {
     fsyncSync(descriptor);
+  } catch (error) {
+    ignoreUnsupportedFlush(error);
   } finally {
     closeSync(descriptor);
   }
+}
+
+/** Some SMB and FUSE clients cannot flush a folder. A failed write has another code, such as EIO. */
+function ignoreUnsupportedFlush(error: unknown): void {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== 'EINVAL' && code !== 'ENOTSUP') throw error;
 }

@@ -55,13 +55,13 @@ async function readPreviousSecret(reference: string): Promise<string | undefined
   }
 }
 
-async function readSecretFile(path: string): Promise<string> {
+async function readSecretFile(path: string, { checksMode = true } = {}): Promise<string> {
   const throwUnreadable = (cause: unknown): never => {
     throw unreadableFileError(path, cause as NodeJS.ErrnoException);
   };
   const stats = await stat(path).catch(throwUnreadable);
   const { mode, size } = stats;
-  if (!stats.isDirectory() && !isSecretMode(mode) && !(await isReadOnly(path, mode))) {
+  if (checksMode && !stats.isDirectory() && !isSecretMode(mode) && !(await isReadOnly(path, mode))) {
     throw new SecretUnavailable(
       `secret file ${path} has mode ${(mode & 0o777).toString(8)}, allowed: 600 or 400, with group access such as 640 or 440, or read-only 444; run chmod 600 on it. If that has no effect, as on an SMB share, move it to a local disk`,
     );
@@ -132,6 +132,11 @@ export async function readJsonSecret<Schema extends z.ZodType>(
   schema: Schema,
 ): Promise<z.infer<Schema>> {
   return parseSecret(await readSecret(reference), { reference, schema });
+}
+
+/** Like `readJsonSecret` for a `file:` reference, but accepts any mode. A copy may be on a disk without Unix modes. */
+export async function readCopiedSecret(reference: string, schema: z.ZodType): Promise<unknown> {
+  return parseSecret(await readSecretFile(secretFilePath(reference), { checksMode: false }), { reference, schema });
 }
 
 /** Like `readJsonSecret`, but reads the previous version. @returns undefined if there is none. */

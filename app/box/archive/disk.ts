@@ -1,16 +1,30 @@
-/** Checks free disk space and explains disk-full errors for `picl-idp backup` and `restore`. */
+/** Checks the disk that holds an archive or its unpacked copy: its free space, and who can read it. */
 
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** SQLite's result code for a full disk. */
 const SQLITE_FULL = 13;
 
+/** @returns a warning if the file system has ignored an archive's private mode, and its folder admits others */
+export async function describeExposure(file: string): Promise<string | undefined> {
+  const folder = dirname(file);
+  const { mode } = await stat(file);
+  const isReadableByOthers = (mode & 0o044) !== 0 && ((await stat(folder)).mode & 0o011) !== 0;
+  if (!isReadableByOthers) return undefined;
+  return `Others may be able to read the backups in ${folder}, whose file system gives them mode ${(mode & 0o777).toString(8)}. They hold every key of the server, so restrict the share or its mount options.`;
+}
+
+/** In bytes. Some FUSE file systems report no size at all, which counts as unlimited. */
+export async function measureFreeSpace(folder: string): Promise<number> {
+  const { blocks, bavail, bsize } = await statfs(folder);
+  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+}
+
 /** @throws Error if the folder's disk has less than `bytes` free */
 export async function checkFreeSpace(folder: string, bytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(folder);
-  const free = bavail * bsize;
+  const free = await measureFreeSpace(folder);
   if (free < bytes)
     throw new Error(
       `the disk of ${folder} has ${formatByteSize(free)} free, and this needs more than ${formatByteSize(bytes)}${tmpdirHint(folder)}`,

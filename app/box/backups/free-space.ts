@@ -1,9 +1,10 @@
 /** Keeps a backup from filling its disk, which may also be the disk of the data folder. */
 
-import { realpath, stat, statfs } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { ignoreMissing } from '../../platform/file-errors.ts';
+import { measureFreeSpace } from '../archive/disk.ts';
 import { DATABASES } from '../restore/layout.ts';
 
 const MIB = 2 ** 20;
@@ -35,11 +36,6 @@ export async function cancelOnLowSpace(folder: string, controller: AbortControll
   } catch (error) {
     controller.abort(error);
   }
-}
-
-async function measureFreeSpace(folder: string): Promise<number> {
-  const { bavail, bsize } = await statfs(folder);
-  return bavail * bsize;
 }
 
 async function measureDatabases(dataFolder: string): Promise<number> {

@@ -8,7 +8,7 @@ import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { packFiles } from '../../box/archive/archive.ts';
-import { checkFreeSpace, explainFullDisk, formatByteSize } from '../../box/archive/disk.ts';
+import { checkFreeSpace, describeExposure, explainFullDisk, formatByteSize } from '../../box/archive/disk.ts';
 import {
   BACKUPS_FILE,
   BackupRefused,
@@ -87,7 +87,9 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
     );
   const time = new Date(madeAt).toISOString();
   const print = (line: string) => (isPipe ? output.error(line) : output.log(line));
-  const warnings = operatorNotes(summary);
+  const warnings = [...operatorNotes(summary)];
+  const exposure = isFile ? await describeExposure(target) : undefined;
+  if (exposure !== undefined) warnings.push(exposure);
   if (json) {
     print(
       JSON.stringify({

@@ -13,6 +13,7 @@ import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
 import { findSecretProblems } from '../../box/folder-secrets.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
+import { readCopiedSecret } from '../../platform/secrets.ts';
 import { MIGRATIONS, openRecords } from '../../services/syncstorage/store/database.ts';
 import { describeGaps } from '../../storage/completeness.ts';
 import { accountsGaps, recordsGaps } from '../../storage/sqlite-completeness.ts';
@@ -84,7 +85,7 @@ export async function checkCopy(copyFolder: string, ignored: readonly string[] =
 }
 
 async function findUnusableFiles(copyFolder: string): Promise<readonly string[]> {
-  const secretProblems = await findSecretProblems(join(copyFolder, 'secrets'), copyFolder);
+  const secretProblems = await findSecretProblems(join(copyFolder, 'secrets'), copyFolder, readCopiedSecret);
   const names = secretProblems.filter(({ stopsStart }) => stopsStart).map(({ file }) => `secrets/${file}`);
   const allowList = join(copyFolder, ALLOWED_USERS_FILE);
   const certificate = join(copyFolder, CERTIFICATE);

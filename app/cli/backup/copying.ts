@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
+import { pathToFileURL } from 'node:url';
 import { SIGN_UP_FILE } from '../../box/access-files.ts';
 import { ADMIN_TOKEN_FILE } from '../../box/admin/token-file.ts';
 import {
@@ -77,7 +78,8 @@ export async function copyData(
     const pagesInAllDatabases = snapshots.reduce((sum, snapshot) => sum + pageCount(snapshot), 0);
     for (const { name, database } of snapshots) {
       let copiedPages = 0;
-      await backup(database, join(target, name), {
+      // The copy is private, and SQLite's locks fail on many SMB and NFS mounts.
+      await backup(database, `${pathToFileURL(join(target, name)).href}?nolock=1`, {
         rate: PAGES_PER_STEP,
         progress: ({ totalPages, remainingPages }) => {
           onProgress((totalPages - remainingPages - copiedPages) / pagesInAllDatabases);

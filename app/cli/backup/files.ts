@@ -89,7 +89,12 @@ async function removeLeftovers(target: string): Promise<void> {
 
 /** Locks a work folder so that other backups do not remove it as a leftover. @returns a function that unlocks it */
 export function lockWorkFolder(folder: string): () => void {
-  return lockForWriting(join(folder, WORK_LOCK));
+  try {
+    return lockForWriting(join(folder, WORK_LOCK));
+  } catch {
+    // On a share without locks, other backups cannot take the lock either, and so leave the folder alone.
+    return () => undefined;
+  }
 }
 
 export function newBackupId(): string {
