@@ -5,12 +5,14 @@ import { createReadStream } from 'node:fs';
 import { open, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
 import { constants, createGunzip, createGzip } from 'node:zlib';
 import { DATABASES, realPathOf } from '../restore/layout.ts';
 import { makeFolder, type Owner } from '../restore/ownership.ts';
 import { checkFreeSpace } from './disk.ts';
 import {
+  type BACKUPS_FILE,
   type BackupManifest,
   BackupRefused,
   checkManifest,
@@ -87,14 +89,40 @@ export async function unpackInto(folder: string, { source, owner, onBytes }: Unp
       if (name === MANIFEST_FILE) manifest = parseManifest(await readFile(path, 'utf8'));
     }
   } catch (cause) {
-    const isZlibError = String((cause as NodeJS.ErrnoException).code).startsWith('Z_');
-    throw isZlibError ? new BackupRefused(NOT_A_BACKUP, { cause }) : cause;
+    throw explainZlibError(cause);
   } finally {
     source.destroy();
   }
   if (manifest === undefined) throw new BackupRefused('it is not a picl-idp backup');
   checkManifest(manifest, hashes);
   return manifest;
+}
+
+/** Reads the manifest or the list of backups, which are at the start of an archive. @throws BackupRefused */
+export async function readEntry(archive: string, name: typeof MANIFEST_FILE | typeof BACKUPS_FILE): Promise<string> {
+  const source = createReadStream(archive);
+  try {
+    for await (const file of withoutAppleDoubles(readTar(decompress(source, () => undefined)))) {
+      checkEntry(file);
+      if (file.name === name) return await text(file.content);
+      await finished(Readable.from(file.content).resume());
+    }
+  } catch (cause) {
+    throw explainZlibError(cause);
+  } finally {
+    source.destroy();
+  }
+  throw new BackupRefused(`it lacks ${name}`);
+}
+
+/** @throws BackupRefused */
+export async function readManifest(archive: string): Promise<BackupManifest> {
+  return parseManifest(await readEntry(archive, MANIFEST_FILE));
+}
+
+function explainZlibError(cause: unknown): unknown {
+  const isZlibError = String((cause as NodeJS.ErrnoException).code).startsWith('Z_');
+  return isZlibError ? new BackupRefused(NOT_A_BACKUP, { cause }) : cause;
 }
 
 async function* withoutAppleDoubles(files: AsyncIterable<TarFile>): AsyncGenerator<TarFile> {

@@ -42,6 +42,17 @@ const manifestSchema = z.object({
   madeAt: z.int().nonnegative().max(8.64e15),
   /** SHA-256 in hex, by path. */
   files: z.record(pathSchema, z.string().regex(/^[0-9a-f]{64}$/)),
+  // Versions before 0.7.0 neither write nor read the following fields.
+  serverId: z
+    .string()
+    .regex(/^[0-9a-f]{8}$/)
+    .optional(),
+  /** The public URL of the server's last start. */
+  serverUrl: z.string().optional(),
+  /** Includes invited and allowed users. */
+  users: z.int().nonnegative().optional(),
+  /** Whether the data folder needed a repair, for example because an account was damaged. */
+  isIncomplete: z.boolean().optional(),
 });
 export type BackupManifest = z.infer<typeof manifestSchema>;
 
@@ -70,7 +81,7 @@ export function quoteUntrusted(text: string): string {
   return `"${text.slice(0, QUOTED_CHARACTERS_MAX).replace(/[^ -~]/g, escaped)}"`;
 }
 
-interface ManifestOptions extends Pick<BackupManifest, 'id' | 'madeAt'> {
+interface ManifestOptions extends Omit<BackupManifest, 'format' | 'files'> {
   readonly names: readonly string[];
   readonly hasLocalAccounts: boolean;
 }
@@ -78,7 +89,7 @@ interface ManifestOptions extends Pick<BackupManifest, 'id' | 'madeAt'> {
 /** Hashes the named files and writes the manifest to the same folder. */
 export async function writeManifest(
   folder: string,
-  { id, madeAt, names, hasLocalAccounts }: ManifestOptions,
+  { names, hasLocalAccounts, ...fields }: ManifestOptions,
 ): Promise<void> {
   if (names.length >= FILES_MAX)
     throw new BackupRefused(`it has ${names.length} files, and a backup holds fewer than ${FILES_MAX}`);
@@ -86,7 +97,7 @@ export async function writeManifest(
   for (const name of names) files[name] = await hashFile(join(folder, name));
   // Validate with the same schema that a restore uses.
   const format = hasLocalAccounts ? LOCAL_ACCOUNTS_FORMAT : FORMAT_VERSION;
-  const manifest = manifestSchema.parse({ format, id, madeAt, files } satisfies BackupManifest);
+  const manifest = manifestSchema.parse({ format, ...fields, files } satisfies BackupManifest);
   await writeFile(join(folder, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`, { mode: 0o600 });
 }
 

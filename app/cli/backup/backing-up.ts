@@ -29,23 +29,26 @@ import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
-import { type BackupSummary, checkCopy, operatorNotes } from './checking.ts';
+import { type CheckedCopy, checkCopy, failuresOf, operatorNotes } from './checking.ts';
 import { type CopiedFiles, copyData } from './copying.ts';
 import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
 import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { isS3Url, uploadToS3 } from './s3.ts';
+import { countUsers, readServerId, readServerUrl } from './server.ts';
 import { inspectSourceFolder } from './source-folder.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
 
 interface BackupOptions {
   readonly data: string;
   readonly json: boolean;
+  readonly allowDamagedAccounts?: boolean;
   /** For a backup to S3. @default STANDARD */
   readonly storageClass?: 'STANDARD_IA';
 }
 
-export async function backUp(file: string, { data, json, storageClass }: BackupOptions, output: Output): Promise<void> {
+export async function backUp(file: string, options: BackupOptions, output: Output): Promise<void> {
+  const { data, json, allowDamagedAccounts, storageClass } = options;
   process.umask(0o077);
   const folder = resolve(data);
   const isPipe = file === PIPE;
@@ -60,7 +63,7 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
     (sum, { size }) => sum + size,
     0,
   );
-  const { madeAt, leftOut, summary, problems, bytes } = await withWorkFolder(target, async (workFolder) => {
+  const { madeAt, leftOut, checked, bytes } = await withWorkFolder(target, async (workFolder) => {
     await checkFreeSpace(dirname(target), totalBytes);
     const copyFolder = join(workFolder, 'copy');
     const copied = await takeSnapshot(folder, { copy: copyFolder, progress });
@@ -81,13 +84,15 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
     .finally(() => progress.end());
   const destination = isFile ? target : file;
   const name = isPipe ? 'standard output' : destination;
-  if (problems.length > 0)
+  const { summary } = checked;
+  const failures = failuresOf(checked, allowDamagedAccounts);
+  if (failures.length > 0)
     throw new Error(
-      `the backup was written to ${name}, but ${folder} needs a repair, so keep your older backups: ${problems.join('; ')}`,
+      `the backup was written to ${name}, but ${folder} needs a repair, so keep your older backups: ${failures.join('; ')}`,
     );
   const time = new Date(madeAt).toISOString();
   const print = (line: string) => (isPipe ? output.error(line) : output.log(line));
-  const warnings = [...operatorNotes(summary)];
+  const warnings = operatorNotes(summary);
   const exposure = isFile ? await describeExposure(target) : undefined;
   if (exposure !== undefined) warnings.push(exposure);
   if (json) {
@@ -117,9 +122,8 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
 interface Snapshot extends Pick<CopiedFiles, 'names' | 'leftOut'> {
   /** The time of the snapshot, in ms since the epoch. */
   readonly madeAt: number;
-  readonly summary: BackupSummary;
-  /** Why a box would not start on the folder, or would not serve all users. */
-  readonly problems: readonly string[];
+  /** Includes the problems that only the data folder shows. */
+  readonly checked: CheckedCopy;
 }
 
 async function takeSnapshot(
@@ -134,7 +138,7 @@ async function takeSnapshot(
   const inodesBefore = readInodes();
   const copied = await copyData(folder, copyFolder, createProgressReporter(progress, { what: 'copied', all: 1 }));
   progress.print('checking');
-  const { summary, problems } = await checkCopy(copyFolder, [...copied.unreadable.keys()]);
+  const { summary, problems, accountDamage } = await checkCopy(copyFolder, [...copied.unreadable.keys()]);
   const { hasLocalAccounts, folderProblems } = await inspectSourceFolder(folder, summary);
   if (isRestoreInterrupted(folder) || readInodes().join() !== inodesBefore.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
@@ -143,9 +147,19 @@ async function takeSnapshot(
   await recordBackup(folder, id);
   await writeFile(join(copyFolder, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];
-  await writeManifest(copyFolder, { id, madeAt, names, hasLocalAccounts });
   const allProblems = [...copied.unreadable.values(), ...problems, ...folderProblems];
-  return { madeAt, summary, problems: allProblems, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
+  const checked = { summary, problems: allProblems, accountDamage };
+  await writeManifest(copyFolder, {
+    id,
+    madeAt,
+    names,
+    hasLocalAccounts,
+    serverId: await readServerId(copyFolder),
+    serverUrl: await readServerUrl(folder),
+    users: await countUsers(copyFolder),
+    isIncomplete: failuresOf(checked).length > 0,
+  });
+  return { madeAt, checked, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
 }
 
 /** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */

@@ -20,7 +20,7 @@ import { accountsGaps, recordsGaps } from '../../storage/sqlite-completeness.ts'
 import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
 import { hasUsableAllowList } from './allow-list.ts';
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
-import { readFolderKeyring } from './keyrings.ts';
+import { readFolderKeyring, undecryptableWarnings } from './keyrings.ts';
 import { KEYRING } from './secrets.ts';
 import { readUserList } from './user-list.ts';
 
@@ -57,10 +57,12 @@ export async function checkDatabases(copyFolder: string): Promise<void> {
   if (schemaVersionOf(records) > schemaVersionOf(latestSchemaDatabase)) throw newerSchemaError(RECORDS_FILE);
 }
 
-interface CheckedCopy {
+export interface CheckedCopy {
   readonly summary: BackupSummary;
-  /** Why a box would not start on the copy, or would not serve all users. */
+  /** Why a box would not start on the copy. */
   readonly problems: readonly string[];
+  /** Set if a box would serve all users except those with damaged accounts. */
+  readonly accountDamage: string | undefined;
 }
 
 /**
@@ -71,17 +73,22 @@ interface CheckedCopy {
 export async function checkCopy(copyFolder: string, ignored: readonly string[] = []): Promise<CheckedCopy> {
   await checkDatabases(copyFolder);
   const keyring = await readFolderKeyring(copyFolder);
-  const counts = await countAccounts(copyFolder, keyring ?? NO_KEYS);
+  const { isOwnKeyring, ...counts } = await countAccounts(copyFolder, keyring ?? NO_KEYS);
   const unusableFiles = (await findUnusableFiles(copyFolder)).filter((name) => !ignored.includes(name));
   const problems = unusableFiles.map(
     (name) => `${name} is ${existsSync(join(copyFolder, name)) ? 'damaged' : 'missing'}`,
   );
+  const summary = { ...counts, hasRecords: existsSync(join(copyFolder, RECORDS_FILE)) };
   const { accounts, unopenedAccounts } = counts;
-  if (keyring !== undefined && unopenedAccounts > 0)
-    problems.push(
-      `${KEYRING} does not open ${unopenedAccounts} of ${accounts} accounts, whose users cannot sign in: add their key to it`,
-    );
-  return { summary: { ...counts, hasRecords: existsSync(join(copyFolder, RECORDS_FILE)) }, problems };
+  if (keyring === undefined || unopenedAccounts === 0) return { summary, problems, accountDamage: undefined };
+  const damage = `${KEYRING} does not open ${unopenedAccounts} of ${accounts} accounts, whose users cannot sign in: either it lacks their key, or they are damaged`;
+  if (isOwnKeyring) return { summary, problems, accountDamage: damage };
+  return { summary, problems: [...problems, damage], accountDamage: undefined };
+}
+
+/** Lists the reasons for which a command fails on a copy. */
+export function failuresOf({ problems, accountDamage }: CheckedCopy, allowsDamagedAccounts = false): readonly string[] {
+  return accountDamage === undefined || allowsDamagedAccounts ? problems : [...problems, accountDamage];
 }
 
 async function findUnusableFiles(copyFolder: string): Promise<readonly string[]> {
@@ -94,26 +101,34 @@ async function findUnusableFiles(copyFolder: string): Promise<readonly string[]>
   return names;
 }
 
-async function countAccounts(copyFolder: string, keyring: SealingKeyring): Promise<Omit<BackupSummary, 'hasRecords'>> {
+interface AccountCounts extends Omit<BackupSummary, 'hasRecords'> {
+  /** Whether the keyring decrypts the keys of any account. */
+  readonly isOwnKeyring: boolean;
+}
+
+async function countAccounts(copyFolder: string, keyring: SealingKeyring): Promise<AccountCounts> {
   if (existsSync(join(copyFolder, USER_LIST_FILE))) {
     const { owners, ...counts } = await readUserList(copyFolder);
-    return { ...counts, syncUsers: owners.length, needsMysqlBackup: true };
+    // With another database's keyring, the list would not have been written.
+    return { ...counts, syncUsers: owners.length, needsMysqlBackup: true, isOwnKeyring: true };
   }
   const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));
-  const { count, damaged } = decryptAccounts(accountsFile, keyring);
-  return { accounts: count, unopenedAccounts: damaged, syncUsers: usersWithData(accountsFile).length };
+  const { count, damaged, unopened } = decryptAccounts(accountsFile, keyring);
+  const syncUsers = usersWithData(accountsFile).length;
+  return { accounts: count, unopenedAccounts: damaged, syncUsers, isOwnKeyring: unopened.size < count };
 }
 
 /** Returns notes for the operator about a backup that passed the checks. */
-export function operatorNotes({ syncUsers, hasRecords, needsMysqlBackup }: BackupSummary): readonly string[] {
-  const notes = needsMysqlBackup
-    ? ['It has no accounts: they are in MySQL, which needs its own backup. See docs/self-hosting/mysql.md.']
-    : [];
-  if (hasRecords || syncUsers === 0) return notes;
-  return [
-    ...notes,
-    `It has no ${RECORDS_FILE}, and so no Sync data. Users whose data is on other storage servers: ${syncUsers}.`,
-  ];
+export function operatorNotes(summary: BackupSummary): string[] {
+  const { unopenedAccounts, syncUsers, hasRecords, needsMysqlBackup } = summary;
+  const notes = [...undecryptableWarnings(unopenedAccounts)];
+  if (needsMysqlBackup)
+    notes.push('It has no accounts: they are in MySQL, which needs its own backup. See docs/self-hosting/mysql.md.');
+  if (!hasRecords && syncUsers > 0)
+    notes.push(
+      `It has no ${RECORDS_FILE}, and so no Sync data. Users whose data is on other storage servers: ${syncUsers}.`,
+    );
+  return notes;
 }
 
 function checkDatabase(copyFolder: string, name: string, tables: readonly string[]): void {

@@ -11,6 +11,7 @@ export function backupCommand(): Command {
     .argument('<file>', 'file to create, for example picl-idp.tar.gz or s3://BUCKET/KEY; - for standard output')
     .option('--data <folder>', 'data folder of the box', defaultDataFolder())
     .option('--verify', 'check that an existing backup (- for standard input) can be restored')
+    .option('--allow-damaged-accounts', 'only warn if some accounts cannot be decrypted')
     .addOption(jsonOption())
     .action(async (file: string, options) => {
       if (options.verify === true) await (await import('./verifying.ts')).verify(file, options, console);

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
-import { appendFile, lstat, readdir, readFile, rm } from 'node:fs/promises';
+import { appendFile, lstat, readdir, rm } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { BACKUPS_FILE } from '../../box/archive/manifest.ts';
@@ -99,14 +99,6 @@ export function lockWorkFolder(folder: string): () => void {
 
 export function newBackupId(): string {
   return randomBytes(ID_BYTES).toString('hex');
-}
-
-/**
- * Whether the backup with this id was made from this folder. If so, the folder's data is at least as new as the backup.
- */
-export async function isBackupRecorded(folder: string, id: string): Promise<boolean> {
-  // Match a substring rather than a line, because a power failure may have truncated the previous line.
-  return (await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;
 }
 
 /**

@@ -9,6 +9,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { unpackInto } from '../../box/archive/archive.ts';
 import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
+import { isBackupRecorded } from '../../box/archive/listing.ts';
 import {
   ACCOUNTS_NOT_KEPT,
   BACKUPS_FILE,
@@ -48,7 +49,7 @@ import {
 import { stageAllowList } from './allow-list.ts';
 import { checkDatabases } from './checking.ts';
 import { checkpointDatabase, immutableUri, isIntact } from './databases.ts';
-import { isBackupRecorded, withCleanup } from './files.ts';
+import { withCleanup } from './files.ts';
 import { chooseKeyring } from './keyrings.ts';
 import { matchCurrentAccounts, usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';

@@ -6,13 +6,22 @@ import { unpackInto } from '../../box/archive/archive.ts';
 import { explainFullDisk } from '../../box/archive/disk.ts';
 import { BackupRefused } from '../../box/archive/manifest.ts';
 import { type Output, progressLine } from '../options.ts';
-import { checkCopy, operatorNotes } from './checking.ts';
+import { checkCopy, failuresOf, operatorNotes } from './checking.ts';
 import { withWorkFolder } from './files.ts';
 import { createProgressReporter } from './progress.ts';
 import { SIGNING_KEYS } from './secrets.ts';
 import { openSource, PIPE } from './streams.ts';
 
-export async function verify(file: string, { json }: { readonly json: boolean }, output: Output): Promise<void> {
+interface VerifyOptions {
+  readonly json: boolean;
+  readonly allowDamagedAccounts?: boolean;
+}
+
+export async function verify(
+  file: string,
+  { json, allowDamagedAccounts }: VerifyOptions,
+  output: Output,
+): Promise<void> {
   process.umask(0o077);
   const { name, size, stream } = await openSource(file);
   const progress = progressLine({ json });
@@ -22,9 +31,10 @@ export async function verify(file: string, { json }: { readonly json: boolean },
     const manifest = await unpackInto(copyFolder, { source: stream, owner: undefined, onBytes });
     progress.print('checking');
     // A restore replaces the signing keys.
-    const { summary, problems } = await checkCopy(copyFolder, SIGNING_KEYS);
-    if (problems.length > 0) throw new BackupRefused(problems.join('; '));
-    return { madeAt: new Date(manifest.madeAt).toISOString(), ...summary };
+    const checked = await checkCopy(copyFolder, SIGNING_KEYS);
+    const failures = failuresOf(checked, allowDamagedAccounts);
+    if (failures.length > 0) throw new BackupRefused(failures.join('; '));
+    return { madeAt: new Date(manifest.madeAt).toISOString(), ...checked.summary };
   })
     .catch((error: unknown) => {
       if (error instanceof BackupRefused) throw new Error(`${name} failed verification`, { cause: error });

@@ -1,0 +1,57 @@
+/** Finds the backups in a folder, which may also hold other servers' backups and unrelated files. */
+
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { explain } from '../../platform/explain.ts';
+import { ignoreMissing } from '../../platform/file-errors.ts';
+import { readManifest } from './archive.ts';
+import { BACKUPS_FILE, type BackupManifest } from './manifest.ts';
+
+/** Hidden entries belong to running backups and file transfers. */
+const ARCHIVE_NAME = /^[^.].*\.(tar\.gz|tgz)$/i;
+/** The date tells a backup from a release archive, such as `picl-idp-0.6.0.tar.gz`. */
+const BACKUP_NAME = /^picl-idp-\d{4}-/i;
+
+export interface ListedArchive {
+  readonly file: string;
+  readonly manifest: BackupManifest;
+}
+
+/** A file that is named like a backup, but has no readable manifest. */
+export interface UnreadableArchive {
+  readonly file: string;
+  /** In ms since the epoch. */
+  readonly modifiedAt: number;
+  readonly reason: string;
+}
+
+interface Listing {
+  readonly archives: readonly ListedArchive[];
+  readonly unreadable: readonly UnreadableArchive[];
+}
+
+/** Reads only the manifests, so a listed archive may still be damaged. */
+export async function listArchives(folder: string): Promise<Listing> {
+  const archives: ListedArchive[] = [];
+  const unreadable: UnreadableArchive[] = [];
+  const names = (await readdir(folder)).filter((name) => ARCHIVE_NAME.test(name));
+  for (const name of names.sort()) {
+    const file = join(folder, name);
+    const stats = await stat(file).catch(ignoreMissing);
+    if (stats?.isFile() !== true) continue;
+    try {
+      archives.push({ file, manifest: await readManifest(file) });
+    } catch (error) {
+      if (BACKUP_NAME.test(name)) unreadable.push({ file, modifiedAt: stats.mtimeMs, reason: explain(error) });
+    }
+  }
+  return { archives, unreadable };
+}
+
+/**
+ * Whether the backup with this id was made from this folder. If so, the folder's data is at least as new as the backup.
+ */
+export async function isBackupRecorded(dataFolder: string, id: string): Promise<boolean> {
+  // Match a substring rather than a line, because a power failure may have truncated the previous line.
+  return (await readFile(join(dataFolder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;
+}
