@@ -1,31 +1,39 @@
 /** Identifies the server of a data folder or of an unpacked backup, and counts its users. */
 
 import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { USER_LIST_FILE } from '../../box/archive/manifest.ts';
+import { BACKUPS_FILE, USER_LIST_FILE } from '../../box/archive/manifest.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
 import { OPERATORS_FILE, operatorsFileSchema } from '../../box/operators-file.ts';
 import { ACCOUNTS_FILE } from '../../box/restore/layout.ts';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
-import { hmacSha256Text } from '../../platform/hmac.ts';
-import { keyringSecret } from '../../services/dbwriter/keyring.ts';
+import { ignoreMissing } from '../../platform/file-errors.ts';
 import { allowListSchema } from '../../services/tokenserver/allowed-users.ts';
 import { immutableUri } from './databases.ts';
-import { KEYRING, readSecretFile } from './secrets.ts';
+import { hasAllKeys, readFolderKeyring } from './keyrings.ts';
+import { readSecretFile } from './secrets.ts';
 import { readUserList } from './user-list.ts';
 
 const SERVER_ID_CHARACTERS = 8;
 
 /**
- * Derives the id from the one key of the keyring that is never rotated. It therefore needs no file of its own, and
- * survives a new URL and a restore by any release.
- * @returns undefined if the keyring is missing or damaged
+ * A server's id is the start of its first backup's id. Every archive has the list of those ids, so it survives a new
+ * URL and a restore by any release.
+ * @returns undefined before the first backup
  */
 export async function readServerId(folder: string): Promise<string | undefined> {
-  const keyring = await readSecretFile(join(folder, KEYRING), keyringSecret);
-  if (keyring === undefined) return undefined;
-  return hmacSha256Text(Buffer.from(keyring.limitsKey, 'hex'), 'server id', 'hex').slice(0, SERVER_ID_CHARACTERS);
+  const list = await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing);
+  return /[0-9a-f]{32}/.exec(list ?? '')?.[0].slice(0, SERVER_ID_CHARACTERS);
+}
+
+/** Whether an unpacked backup is of the data folder's server. A folder without an id is compared by its keyring. */
+export async function isSameServer(dataFolder: string, copyFolder: string): Promise<boolean> {
+  const id = await readServerId(dataFolder);
+  if (id !== undefined) return id === (await readServerId(copyFolder));
+  const copiedKeyring = await readFolderKeyring(copyFolder);
+  return copiedKeyring !== undefined && hasAllKeys(await readFolderKeyring(dataFolder), copiedKeyring);
 }
 
 /** @returns the public URL of the last start, or undefined if there is no usable record of it */
