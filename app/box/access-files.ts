@@ -43,3 +43,9 @@ export function readSignUpPolicy(folder: string): Promise<SignUpPolicy | undefin
     () => undefined,
   );
 }
+
+export async function hasAllowedUsers(folder: string): Promise<boolean> {
+  // A server that needs the list has already checked it.
+  const uids = await readAllowedUids(join(folder, ALLOWED_USERS_FILE)).catch(() => []);
+  return uids.length > 0;
+}

@@ -73,6 +73,7 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
     output,
     release,
     environment,
+    startedBy,
     ca: authorityFile === undefined ? undefined : readFileSync(authorityFile, 'utf8'),
   };
   const { plan, backups, admin, mysqlUsersByNode } = await startServices(context);
@@ -86,7 +87,8 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
   await applyStorageCapacity(plan, context, storageHistory);
   clearTimeout(slowStartTimer);
   backups?.startSchedule();
-  printReady(plan, { config, authorityFile, admin, startedBy, startupMs: Date.now() - startedAt });
+  const backupNotices = backups?.status().notices;
+  printReady(plan, { config, authorityFile, admin, backupNotices, startedBy, startupMs: Date.now() - startedAt });
   output.endStartup();
 }
 

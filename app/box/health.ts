@@ -3,12 +3,9 @@
  * and includes them in `/__heartbeat__`.
  */
 
-import { once as nextEvent } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { cachedCall, singleFlight } from '../platform/bounded-calls.ts';
 import type { Log } from '../platform/log.ts';
-import { LOOPBACK } from './listening.ts';
+import { serveOnLoopback } from './loopback-server.ts';
 
 /** How long the results are cached. */
 const CACHE_MS = 2000;
@@ -64,13 +61,11 @@ export function createHealthChecker(
 }
 
 /** Serves the names of the failing checks as a JSON array, on loopback. @returns the URL */
-export async function serveHealth(checkHealth: CheckHealth): Promise<string> {
-  const server = createServer((_request, response) => {
+export function serveHealth(checkHealth: CheckHealth): Promise<string> {
+  return serveOnLoopback((_request, response) => {
     checkHealth().then(
       (results) => response.end(JSON.stringify(failingNames(results))),
       () => response.destroy(),
     );
   });
-  await nextEvent(server.listen(0, LOOPBACK), 'listening');
-  return `http://${LOOPBACK}:${(server.address() as AddressInfo).port}`;
 }

@@ -7,6 +7,7 @@ import { basename } from 'node:path';
 import { singleFlight } from '../platform/bounded-calls.ts';
 import type { Log } from '../platform/log.ts';
 import { DURATION_METRIC, isMetricsReport, REQUESTS_METRIC } from '../platform/prometheus.ts';
+import { hasProblem } from './backups/monitor.ts';
 import type { BackupScheduler } from './backups/scheduler.ts';
 
 /** Shorter than Prometheus's default scrape timeout of 10 s. */
@@ -17,14 +18,16 @@ const DISK_METRIC = 'picl_idp_disk_free_bytes';
 const BACKUP_TIME_METRIC = 'picl_idp_backup_last_success_timestamp_seconds';
 const BACKUP_FAILED_METRIC = 'picl_idp_backup_failed';
 const BACKUP_OVERDUE_METRIC = 'picl_idp_backup_overdue';
+const BACKUP_PROBLEM_METRIC = 'picl_idp_backup_problem';
 const FAMILIES = [
   [REQUESTS_METRIC, 'counter', 'Responses by route and status code.'],
   [DURATION_METRIC, 'histogram', 'Response time by route.'],
   [DATABASE_METRIC, 'gauge', 'Size of a SQLite database, including its write-ahead log.'],
   [DISK_METRIC, 'gauge', "Free space on the data folder's disk."],
   [BACKUP_TIME_METRIC, 'gauge', 'Time of the newest verified backup, or 0 if there is none.'],
-  [BACKUP_FAILED_METRIC, 'gauge', '1 if the latest backup failed.'],
+  [BACKUP_FAILED_METRIC, 'gauge', '1 if the latest backup failed or is incomplete.'],
   [BACKUP_OVERDUE_METRIC, 'gauge', '1 if no backup has succeeded for 26 hours.'],
+  [BACKUP_PROBLEM_METRIC, 'gauge', '1 if the backups have any problem.'],
 ] as const;
 
 interface MetricsOptions {
@@ -42,7 +45,7 @@ interface MetricsOptions {
 export async function serveMetrics(options: MetricsOptions): Promise<(message: unknown) => void> {
   const totals = new Map<string, number>();
   const scrape = singleFlight(SCRAPE_TIMEOUT_MS, async () =>
-    render([...totals, ...(await measureStorage(options)), ...measureBackups(options)]),
+    render([...totals, ...(await measureStorage(options)), ...(await measureBackups(options))]),
   );
   const server = createServer(({ url = '' }, response) => {
     if (url.split('?')[0] !== '/metrics') response.writeHead(404).end('The metrics are at /metrics\n');
@@ -75,13 +78,15 @@ async function measureStorage({ dataFolder, databases }: MetricsOptions): Promis
   return samples;
 }
 
-function measureBackups({ backups }: MetricsOptions): ReadonlyMap<string, number> {
+async function measureBackups({ backups }: MetricsOptions): Promise<ReadonlyMap<string, number>> {
   if (backups === undefined) return new Map();
-  const { last, failure, isOverdue } = backups.status();
+  const status = await backups.currentStatus();
+  const { last, failure, isOverdue, notices } = status;
   return new Map([
     [BACKUP_TIME_METRIC, Math.floor((last?.madeAt ?? 0) / 1000)],
-    [BACKUP_FAILED_METRIC, Number(failure !== undefined)],
+    [BACKUP_FAILED_METRIC, Number(failure !== undefined || notices.some(({ kind }) => kind === 'incomplete'))],
     [BACKUP_OVERDUE_METRIC, Number(isOverdue)],
+    [BACKUP_PROBLEM_METRIC, Number(hasProblem(status))],
   ]);
 }
 

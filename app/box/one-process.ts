@@ -16,7 +16,7 @@ import { enableRequestReports } from '../platform/prometheus.ts';
 import type { RoleRunner, RunnerContext } from './role-runner.ts';
 import type { Role } from './roles.ts';
 
-export function createRoleRunner({ plan, output, collectMetrics, admin }: RunnerContext): RoleRunner {
+export function createRoleRunner({ plan, output, collectMetrics, admin, backupMonitor }: RunnerContext): RoleRunner {
   let tokenserver: HttpService | undefined;
   let syncstorage: HttpService | undefined;
   // The main port also passes requests to these services; `app.routing` is Fastify's request listener. The plan starts
@@ -25,6 +25,7 @@ export function createRoleRunner({ plan, output, collectMetrics, admin }: Runner
     tokenserver: tokenserver?.app.routing,
     syncstorage: syncstorage?.app.routing,
     admin: admin?.listener,
+    backupMonitor,
     pathPrefix: pathPrefixOf(plan.publicUrl),
     log,
   });

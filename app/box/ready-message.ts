@@ -7,10 +7,12 @@ import { join, resolve } from 'node:path';
 import { isLoopbackUrl } from '../platform/addresses.ts';
 import { logsFolder } from '../platform/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
+import type { BackupNotice } from './admin/api.ts';
 import type { Admin } from './admin/start.ts';
 import type { BoxConfig } from './config.ts';
 import { signUpPolicyOf } from './external-accounts.ts';
 import { accountPreferences, tokenServerPreference } from './firefox-preferences.ts';
+import { operatorCommand } from './operator-command.ts';
 import type { BoxPlan } from './roles.ts';
 
 /** The menu path is the same on every operating system. */
@@ -24,6 +26,7 @@ interface StartResult {
   readonly admin?: Pick<Admin, 'url' | 'setupLink'> | undefined;
   /** The command that started the box, such as `npm start --`. */
   readonly startedBy: string;
+  readonly backupNotices?: readonly BackupNotice[] | undefined;
   readonly startupMs: number;
 }
 
@@ -33,7 +36,8 @@ export function printReady(plan: BoxPlan, result: StartResult): void {
 }
 
 /** The last line signals that all services are ready. */
-function linesToParse(plan: BoxPlan, { authorityFile, admin, startupMs }: StartResult): readonly string[] {
+function linesToParse(plan: BoxPlan, result: StartResult): readonly string[] {
+  const { authorityFile, admin, backupNotices = [], startupMs } = result;
   const { publicUrl, mailUrl, tokenEndpoint, builtInStorage, externalAccounts } = plan;
   const lines: string[] = [];
   // Without a token server, Firefox has nothing to sync with.
@@ -46,12 +50,13 @@ function linesToParse(plan: BoxPlan, { authorityFile, admin, startupMs }: StartR
   if (builtInStorage !== undefined) lines.push(`storage ${builtInStorage.node}`);
   if (authorityFile !== undefined) lines.push(`trust ${authorityFile} ${IMPORT_HINT}`);
   if (admin !== undefined) lines.push(`admin ${describeAdmin(admin)}`);
+  for (const { message } of backupNotices) lines.push(`backups ${message}`);
   const urls = mailUrl === undefined ? publicUrl : `${publicUrl} ${mailUrl}`;
   return [...lines, `ready ${urls} in ${startupMs} ms`];
 }
 
 function summary(plan: BoxPlan, result: StartResult): readonly string[] {
-  const { config, authorityFile, admin } = result;
+  const { config, authorityFile, admin, backupNotices = [] } = result;
   const rows = {
     Data: config.BOX_DATA_FOLDER,
     Logs: logsFolder() ?? join(config.BOX_DATA_FOLDER, BOX_LOGS_FOLDER),
@@ -64,7 +69,8 @@ function summary(plan: BoxPlan, result: StartResult): readonly string[] {
     Next: admin === undefined ? nextCommand(plan, result) : undefined,
   };
   const table = Object.entries(rows).flatMap(([name, value]) => (value ? [`  ${name.padEnd(9)}${value}`] : []));
-  return ['', `picl-idp is ready at ${plan.publicUrl}`, '', ...table, '', 'Press Ctrl-C to stop it.'];
+  const warnings = backupNotices.flatMap(({ message }) => [`Warning: ${message}`, '']);
+  return ['', `picl-idp is ready at ${plan.publicUrl}`, '', ...table, '', ...warnings, 'Press Ctrl-C to stop it.'];
 }
 
 function describeAdmin({ url, setupLink }: NonNullable<StartResult['admin']>): string {
@@ -76,16 +82,11 @@ function describeAdmin({ url, setupLink }: NonNullable<StartResult['admin']>): s
  * @returns undefined if no command is needed, because users can follow the page in the `Devices` row on their own
  */
 function nextCommand({ publicUrl, externalAccounts }: BoxPlan, { config, startedBy }: StartResult): string | undefined {
-  const folder = config.BOX_DATA_FOLDER;
-  const program = startedBy.startsWith('npm ') || process.env['npm_command'] ? 'npx picl-idp' : 'picl-idp';
-  const dataOption = folder === resolve('data') ? '' : ` --data ${shellWord(folder)}`;
+  const dataFolder = config.BOX_DATA_FOLDER === resolve('data') ? undefined : config.BOX_DATA_FOLDER;
+  const command = (...parameters: readonly string[]) => operatorCommand({ dataFolder, startedBy }, parameters);
   if (externalAccounts !== undefined)
-    return signUpPolicyOf(config) === 'open' ? undefined : `${program} users allow UID${dataOption}`;
+    return signUpPolicyOf(config) === 'open' ? undefined : command('users', 'allow', 'UID');
   const needsInvitation = config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined;
-  if (needsInvitation || config.BOX_MAIL === false) return `${program} accounts invite you@example.org${dataOption}`;
-  return isLoopbackUrl(publicUrl) ? `${program} firefox${dataOption}` : undefined;
-}
-
-function shellWord(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  if (needsInvitation || config.BOX_MAIL === false) return command('accounts', 'invite', 'you@example.org');
+  return isLoopbackUrl(publicUrl) ? command('firefox') : undefined;
 }

@@ -1,5 +1,6 @@
 /** What `one-process.ts` and `separate-processes.ts` have in common: the two ways to run the services of a box. */
 
+import type { RequestListener } from 'node:http';
 import type { PortSharing } from '../platform/main-port.ts';
 import type { Admin } from './admin/start.ts';
 import type { BoxCertificate } from './certificate.ts';
@@ -18,7 +19,11 @@ export interface RunnerContext {
   readonly shutdown: Shutdown;
   /** Undefined without `--admin`, which needs one process. */
   readonly admin: Admin | undefined;
+  /** Undefined without `--backups`. */
+  readonly backupMonitor: RequestListener | undefined;
 }
+
+export type CreateRoleRunner = (context: RunnerContext) => RoleRunner | Promise<RoleRunner>;
 
 export interface RoleRunner {
   /** The service may not be ready yet when this resolves. */

@@ -6,13 +6,14 @@ import { FORWARDING_VARIABLE, type Forwarding, forwardingOf } from '../platform/
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import { pathPrefixOf } from '../platform/path-prefix.ts';
 import { METRICS_SERVICE_VARIABLE } from '../platform/prometheus.ts';
+import { serveOnLoopback } from './loopback-server.ts';
 import { optional } from './optional.ts';
 import { forkRole, isConfigExitCode } from './role-process.ts';
 import type { RoleRunner, RunnerContext } from './role-runner.ts';
 import type { Role } from './roles.ts';
 
-export function createRoleRunner(context: RunnerContext): RoleRunner {
-  const { plan, release, certificate, output, collectMetrics, shutdown } = context;
+export async function createRoleRunner(context: RunnerContext): Promise<RoleRunner> {
+  const { plan, release, certificate, output, collectMetrics, shutdown, backupMonitor } = context;
   const originOf = (name: Role['name']) => {
     const role = plan.roles.find((candidate) => candidate.name === name);
     return role && new URL(role.heartbeatUrl).origin;
@@ -20,6 +21,7 @@ export function createRoleRunner(context: RunnerContext): RoleRunner {
   const forwarding: Forwarding = {
     tokenserver: originOf('tokenserver'),
     syncstorage: originOf('syncstorage'),
+    backupMonitor: backupMonitor && (await serveOnLoopback(backupMonitor)),
     authorityFile: certificate?.authorityFile,
     pathPrefix: pathPrefixOf(plan.publicUrl),
   };

@@ -5,14 +5,15 @@ import { createInterface } from 'node:readline';
 import type { Environment } from '../platform/config.ts';
 import type { LogFields } from '../platform/log-fields.ts';
 import { proxyVariables } from '../platform/proxy-variables.ts';
-import { openAccessFiles } from './access-files.ts';
+import { hasAllowedUsers, openAccessFiles } from './access-files.ts';
 import type { Admin } from './admin/start.ts';
+import { createBackupMonitor } from './backups/monitor.ts';
 import { openBackups } from './backups/open.ts';
 import { pendingSqliteMigrations } from './backups/pending-migrations.ts';
 import type { StartingScheduler } from './backups/scheduler.ts';
 import type { CassandraConnection } from './cassandra/cluster.ts';
 import { type BoxConfig, hasSeparateProcesses, storeKindOf } from './config.ts';
-import { writeKeyringCanary } from './data-checks.ts';
+import { readFolderContents, writeKeyringCanary } from './data-checks.ts';
 import { signUpPolicyOf } from './external-accounts.ts';
 import { serveHealth } from './health.ts';
 import { createBoxChecker, type MonitoringContext, startMetricsServer } from './monitoring.ts';
@@ -21,7 +22,7 @@ import type { StartedMysql } from './mysql/start.ts';
 import { writeLocalStorage } from './node-secrets/local-storage.ts';
 import { optional } from './optional.ts';
 import type { AllPorts } from './prepare-start.ts';
-import type { RoleRunner, RunnerContext } from './role-runner.ts';
+import type { CreateRoleRunner } from './role-runner.ts';
 import { type BoxPlan, planBox } from './roles.ts';
 import { createShutdown, EXIT_FAILURE, type Shutdown, type Stoppable } from './shutdown.ts';
 import { toStartFailure } from './start-errors.ts';
@@ -32,6 +33,8 @@ export interface StartContext extends MonitoringContext {
   readonly ports: AllPorts;
   readonly release: string;
   readonly environment: Environment;
+  /** The command that started the box, such as `npm start --`. */
+  readonly startedBy: string;
 }
 
 interface Started {
@@ -71,6 +74,7 @@ export async function startServices(context: StartContext): Promise<Started> {
   if (backups !== undefined) children.push(backups);
   const { cassandra, mysql } = await prepareDatabase(context, { children, shutdown }, backups);
   if (config.BOX_ACCOUNTS !== undefined) await openAccessFiles(config.BOX_DATA_FOLDER, signUpPolicyOf(config));
+  if (backups !== undefined && !(await hasUsers(context, mysql))) await backups.checkForForeignBackups();
 
   const highestUid = readHighestUid(data.recordsFile);
   const plan = planBox(config, { ports, data, release, cassandra, mysql, certificate, highestUid });
@@ -92,7 +96,9 @@ export async function startServices(context: StartContext): Promise<Started> {
   }
 
   const { createRoleRunner } = await loadRoleRunner(config);
-  const runner = createRoleRunner({ plan, release, certificate, output, collectMetrics, shutdown, admin });
+  const backupMonitor = backups && createBackupMonitor(backups);
+  const runnerContext = { plan, release, certificate, output, collectMetrics, shutdown, admin, backupMonitor };
+  const runner = await createRoleRunner(runnerContext);
   const commonSettings = { ...proxyVariables(environment), ...optional('BOX_HEALTH_URL', healthUrl) };
   for (const role of plan.roles) {
     if (shutdown.hasBegun()) return waitForExit();
@@ -136,6 +142,11 @@ async function prepareDatabase(
   }
 }
 
+async function hasUsers({ config, data }: StartContext, mysql: StartedMysql | undefined): Promise<boolean> {
+  const contents = mysql?.contents ?? readFolderContents(data);
+  return contents === 'used' || (await hasAllowedUsers(config.BOX_DATA_FOLDER));
+}
+
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */
 async function bringUpCassandra(
   { config, data, ports, keyring, output: { log } }: StartContext,
@@ -171,7 +182,7 @@ async function bringUpCassandra(
 }
 
 /** Loads only one of the two modules, so that a process that only supervises the services holds none of their code. */
-function loadRoleRunner(config: BoxConfig): Promise<{ createRoleRunner: (context: RunnerContext) => RoleRunner }> {
+function loadRoleRunner(config: BoxConfig): Promise<{ createRoleRunner: CreateRoleRunner }> {
   return hasSeparateProcesses(config) ? import('./separate-processes.ts') : import('./one-process.ts');
 }
 

@@ -20,18 +20,25 @@ export interface Forwarding {
   /** The origin at which the service listens, or undefined if the box does not run it. */
   readonly tokenserver?: string | undefined;
   readonly syncstorage?: string | undefined;
+  readonly backupMonitor?: string | undefined;
   /** PEM file of the CA of https origins. */
   readonly authorityFile?: string | undefined;
   readonly pathPrefix: string;
 }
 
 export function forwardingOf(
-  { tokenserver, syncstorage, authorityFile, pathPrefix }: Forwarding,
+  { tokenserver, syncstorage, backupMonitor, authorityFile, pathPrefix }: Forwarding,
   log: Log,
 ): PortSharing {
   const ca = authorityFile === undefined ? undefined : readFileSync(authorityFile);
   const listenerOf = (origin: string | undefined) => (origin ? createForwarder(new URL(origin), ca, log) : undefined);
-  return { tokenserver: listenerOf(tokenserver), syncstorage: listenerOf(syncstorage), pathPrefix, log };
+  return {
+    tokenserver: listenerOf(tokenserver),
+    syncstorage: listenerOf(syncstorage),
+    backupMonitor: listenerOf(backupMonitor),
+    pathPrefix,
+    log,
+  };
 }
 
 /** Streams both bodies, so that the service's own limits apply. */

@@ -1,6 +1,7 @@
 /**
  * The main port of a box (the single-host deployment). It passes `/1.0/*` to the token server, `/1.5/*` to the storage
- * service, `/admin` to the admin page and everything else to its owner, under one limit on connections.
+ * service, `/admin` to the admin page, `/__backups__` to the backup monitor and everything else to its owner, under one
+ * limit on connections.
  */
 
 import type { RequestListener, Server } from 'node:http';
@@ -27,6 +28,7 @@ export interface PortSharing {
   readonly tokenserver: RequestListener | undefined;
   readonly syncstorage: RequestListener | undefined;
   readonly admin?: RequestListener | undefined;
+  readonly backupMonitor?: RequestListener | undefined;
   /** The path of the owner's public URL. */
   readonly pathPrefix: string;
   readonly log: Log;
@@ -45,10 +47,11 @@ export function sharePort(server: Server, options: MainPortOptions): Server {
     tokenserver = owner,
     syncstorage = respondUnavailable,
     admin = owner,
+    backupMonitor = owner,
     isDraining,
     log,
   } = options;
-  const listeners = { owner, tokenserver, syncstorage, admin };
+  const listeners = { owner, tokenserver, syncstorage, admin, backupMonitor };
   const { connections, watchRequest } = guardPort(server, log);
   server.requestTimeout = UPLOAD_TIMEOUT_MS;
   return server.on('request', (request, response) => {
@@ -70,11 +73,12 @@ export function sharePort(server: Server, options: MainPortOptions): Server {
 function serviceOf(
   target: string,
   { pathPrefix, admin }: PortSharing,
-): 'owner' | 'tokenserver' | 'syncstorage' | 'admin' {
+): 'owner' | 'tokenserver' | 'syncstorage' | 'admin' | 'backupMonitor' {
   const [, fullPath = ''] = TARGET_PATH.exec(target) ?? [];
   // Only below the prefix, which is the path that the operator's proxy restricts.
   if (admin !== undefined && `${fullPath}/`.startsWith(`${pathPrefix}/admin/`)) return 'admin';
   const path = fullPath.startsWith(`${pathPrefix}/`) ? fullPath.slice(pathPrefix.length) : fullPath;
+  if (path === '/__backups__') return 'backupMonitor';
   const version = API_VERSION.exec(path)?.[1];
   if (version === '1.5' || WIPE_ON_404_PATHS.test(path)) return 'syncstorage';
   return version === '1.0' ? 'tokenserver' : 'owner';

@@ -31,6 +31,14 @@ export interface StorageNode {
   readonly isOpen: boolean;
 }
 
+/** A problem that outlasts a restart. */
+export interface BackupNotice {
+  readonly kind: 'foreign' | 'vanished' | 'incomplete';
+  /** Commands in it are enclosed in backticks. */
+  readonly message: string;
+  readonly canDismiss: boolean;
+}
+
 export interface BackupStatus {
   readonly folder: string;
   readonly isRunning: boolean;
@@ -38,12 +46,15 @@ export interface BackupStatus {
   readonly last?: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
   /** Set if the latest attempt failed. */
   readonly failure?: { readonly at: number; readonly reason: string } | undefined;
+  /** Set if the latest successful attempt wrote nothing, because the server had no users. */
+  readonly skippedAt?: number | undefined;
   readonly isOverdue: boolean;
   readonly nextAt: number;
   /** The number of backups that are kept now. */
   readonly count: number;
   /** Sentences that say what the backups lack, such as accounts in MySQL. */
   readonly omissions: readonly string[];
+  readonly notices: readonly BackupNotice[];
 }
 
 export interface Status {

@@ -12,6 +12,7 @@ import type { CheckHealth, CheckResult } from '../health.ts';
 import type { HealthCheck, Status, StorageNode } from './api.ts';
 import { AdminError, logChange } from './requests.ts';
 
+const BACKUPS_OFF = 'Backups are off. Start the server with --backups FOLDER.';
 const SERVICE_FIX =
   'Read the error in the server’s log, and restart the server. If a database is damaged, restore a backup.';
 const FIXES: Readonly<Record<string, string>> = {
@@ -28,7 +29,7 @@ export interface StatusRouteOptions {
   readonly writer: NodeWriter;
   readonly checkHealth: CheckHealth;
   /** Undefined without `--backups`. */
-  readonly backups: Pick<BackupScheduler, 'status' | 'backUpNow'> | undefined;
+  readonly backups: BackupScheduler | undefined;
   readonly log: Log;
 }
 
@@ -38,16 +39,17 @@ export function registerStatusRoutes(api: FastifyInstance, options: StatusRouteO
 
   api.get('/status', async (): Promise<Status> => {
     // The status matters most when parts of the server fail. The health checks report the reasons.
-    const [results, disk, nodes] = await Promise.all([
+    const [results, disk, nodes, backupStatus] = await Promise.all([
       checkHealth(),
       measureDisk(folder).catch(() => null),
       listNodes(writer).catch(() => null),
+      backups?.currentStatus() ?? null,
     ]);
-    return { version, checks: results.map(withFix), disk, nodes, backups: backups?.status() ?? null };
+    return { version, checks: results.map(withFix), disk, nodes, backups: backupStatus };
   });
 
   api.post('/backups', async () => {
-    if (backups === undefined) throw new AdminError(409, 'Backups are off. Start the server with --backups FOLDER.');
+    if (backups === undefined) throw new AdminError(409, BACKUPS_OFF);
     const previous = backups.status().last?.name ?? null;
     await logChange(log, { command: 'back-up' }, async () => {
       // The schedule's later log lines must not carry this request's id.
@@ -55,6 +57,14 @@ export function registerStatusRoutes(api: FastifyInstance, options: StatusRouteO
       return { outcome: 'started' };
     });
     return { previous };
+  });
+
+  api.post('/backups/dismiss', async () => {
+    if (backups === undefined) throw new AdminError(409, BACKUPS_OFF);
+    return logChange(log, { command: 'dismiss-backup-notices' }, async () => {
+      await backups.dismissNotices();
+      return { outcome: 'dismissed' };
+    });
   });
 }
 

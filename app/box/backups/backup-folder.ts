@@ -3,20 +3,23 @@
  * folder until it has been verified, so every visible file is complete.
  */
 
-import { randomBytes } from 'node:crypto';
 import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { flushToDisk } from '../../platform/atomic-file.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
 import type { Log } from '../../platform/log.ts';
+import { readManifest } from '../archive/archive.ts';
+import { describeExposure } from '../archive/disk.ts';
+import { isBackupRecorded, listArchives } from '../archive/listing.ts';
+import type { BackupManifest } from '../archive/manifest.ts';
 import type { ArchiveRequest } from './backup-process.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
-import { readHistory, type WrittenBackup, writeHistory } from './history.ts';
-import { type DatedBackup, type Retention, selectExpired } from './retention.ts';
-
-/** How many missing backups stay on record. They expire as usual if their disk is mounted again. */
-const MISSING_MAX = 1000;
+import { type BackupHistory, type HistoryChange, openHistory, updateHistory, type WrittenBackup } from './history.ts';
+import { chooseName } from './names.ts';
+import { presentBackups, withForeignBackups, withNoticesDismissed, withPresence } from './notices.ts';
+import { type Retention, selectExpired } from './retention.ts';
+import { nextSteadyTime, type Uptime } from './steady-clock.ts';
 
 export interface BackupFolderOptions {
   readonly folder: string;
@@ -27,12 +30,25 @@ export interface BackupFolderOptions {
   readonly log: Log;
 }
 
+interface BackupRequest extends Pick<WrittenBackup, 'madeAt' | 'pendingMigrations'> {
+  readonly uptime: Uptime;
+}
+
+/** Calls of `refresh` and `add` must not overlap. */
 export interface BackupFolder {
   readonly path: string;
-  /** This server's backups, in the order in which they were written, as of the start or the latest attempt. */
-  list(): readonly WrittenBackup[];
-  /** Adds a backup, and then deletes the expired ones. Calls must not overlap. */
-  add(backup: DatedBackup, signal: AbortSignal): Promise<WrittenBackup>;
+  /** As of the latest call of another method. */
+  history(): BackupHistory;
+  /** Records which of this server's backups are still there. */
+  refresh(): Promise<void>;
+  /** For a server without users: records a notice if the folder has backups that could bring some back. */
+  checkForForeignBackups(): Promise<boolean>;
+  dismissNotices(): Promise<void>;
+  /**
+   * Adds a backup, and then deletes the expired ones.
+   * @returns undefined if it has no users and the folder has foreign backups, which it would hide as the newest file
+   */
+  add(request: BackupRequest, signal: AbortSignal): Promise<WrittenBackup | undefined>;
 }
 
 /**
@@ -42,53 +58,64 @@ export interface BackupFolder {
  */
 export async function openBackupFolder(options: BackupFolderOptions): Promise<BackupFolder> {
   const { folder, dataFolder, retention, log } = options;
-  let history = await readHistory(dataFolder, log);
-  let present: readonly WrittenBackup[] = [];
+  let history = await openHistory(dataFolder, log);
+  let exposureWarning: string | undefined;
   const workPrefix = `.picl-idp-${history.serverId}-`;
 
-  const inspect = async () => {
-    // The list stays empty if the folder is unreadable.
-    present = [];
-    present = await findPresent(folder, history.backups);
+  const update = async (change: HistoryChange) => {
+    history = await updateHistory(dataFolder, history, change);
+  };
+
+  const refresh = async () => {
+    const presentNames = await findPresent(folder, history.backups);
+    await update((current) => withPresence(current, folder, presentNames));
+  };
+
+  const prepare = async () => {
+    // This also stores a new history, whose id the next start needs to recognize a work folder.
+    await refresh();
     await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
     await removeWorkFolders(folder, workPrefix);
   };
 
-  const publish = async (file: string, { madeAt, pendingMigrations }: DatedBackup) => {
-    const { size } = await lstat(file);
-    const backup = { name: nameOf({ madeAt, pendingMigrations }), madeAt, bytes: size, pendingMigrations };
-    const missing = history.backups.filter((earlier) => !present.includes(earlier));
-    const forgotten = missing.slice(0, -MISSING_MAX);
-    const backups = [...history.backups.filter((earlier) => !forgotten.includes(earlier)), backup];
+  const checkForForeignBackups = async () => {
+    const isFound = await hasForeignBackups(folder, dataFolder);
+    if (isFound) await update((current) => withForeignBackups(current, folder));
+    return isFound;
+  };
+
+  const publish = async (file: string, manifest: BackupManifest, request: BackupRequest) => {
+    const { madeAt, uptime, pendingMigrations } = request;
+    const takenNames = [...(await readdir(folder)), ...history.backups.map(({ name }) => name)];
+    const name = chooseName({ ...manifest, madeAt, isBeforeMigration: pendingMigrations !== undefined }, takenNames);
+    const steadyAt = nextSteadyTime(history.backups.at(-1), madeAt, uptime);
+    const backup = { ...request, name, steadyAt, bytes: (await lstat(file)).size };
     // Record it first, so that a crash never leaves a file that nothing would delete.
-    await writeHistory(dataFolder, { ...history, folder, backups });
-    history = { ...history, folder, backups };
+    await update((current) => ({ ...current, backups: [...current.backups, { ...backup, missing: 'ignored' }] }));
     chownFromRoot(file, ownerOfFolder(folder));
-    await rename(file, join(folder, backup.name));
+    await rename(file, join(folder, name));
     await flushToDisk(folder);
-    present = [...present, backup];
+    await refresh();
     return backup;
   };
 
-  const deleteExpired = async () => {
-    // Look again, because the operator may have deleted files during the backup.
-    present = await findPresent(folder, present);
-    for (const expired of selectExpired(present, retention)) {
-      await rm(join(folder, expired.name), { force: true });
-      present = present.filter((backup) => backup !== expired);
-      history = { ...history, backups: history.backups.filter((backup) => backup !== expired) };
-      log.info(`deleted the expired backup ${expired.name}`);
-    }
-    await writeHistory(dataFolder, history);
+  const warnOnceIfExposed = async ({ name }: WrittenBackup) => {
+    if (exposureWarning !== undefined) return;
+    exposureWarning = await describeExposure(join(folder, name));
+    if (exposureWarning !== undefined) log.warn(exposureWarning);
   };
 
-  const add = async (dated: DatedBackup, signal: AbortSignal) => {
-    await inspect();
-    if (history.folder === folder && present.length === 0)
-      log.warn(`the earlier backups are no longer in ${folder}: check that its disk is mounted`);
+  const deleteExpired = async () => {
+    for (const { name } of selectExpired(presentBackups(history), retention)) {
+      await rm(join(folder, name), { force: true });
+      await update((current) => ({ ...current, backups: current.backups.filter((backup) => backup.name !== name) }));
+      log.info(`deleted the expired backup ${name}`);
+    }
+  };
+
+  const add = async (request: BackupRequest, signal: AbortSignal) => {
+    await prepare();
     await assertRoomForBackup(folder, dataFolder);
-    // The next start needs the server's id to recognize the work folder.
-    await writeHistory(dataFolder, history);
     const workFolder = await mkdtemp(join(folder, workPrefix));
     const file = join(workFolder, 'backup.tar.gz');
     const spaceWatch = new AbortController();
@@ -97,7 +124,10 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     void cancelOnLowSpace(dataFolder, spaceWatch);
     try {
       await options.writeArchive({ dataFolder, file, signal: AbortSignal.any([signal, spaceWatch.signal]) });
-      const backup = await publish(file, dated);
+      const manifest = await readManifest(file);
+      if (manifest.users === 0 && (await checkForForeignBackups())) return undefined;
+      const backup = await publish(file, manifest, request);
+      await warnOnceIfExposed(backup);
       await deleteExpired().catch((err: unknown) => log.error({ err }, 'failed to delete the expired backups'));
       return backup;
     } finally {
@@ -109,9 +139,10 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
   // The previous folder may be gone for good.
   if (history.folder !== undefined && history.folder !== folder)
     await removeWorkFolders(history.folder, workPrefix).catch(() => undefined);
-  if (history.folder === folder) await inspect().catch((err: unknown) => log.error({ err }, `${folder} is unusable`));
-  else await createFolder(folder).then(inspect);
-  return { path: folder, list: () => present, add };
+  if (history.folder === folder) await prepare().catch((err: unknown) => log.error({ err }, `${folder} is unusable`));
+  else await createFolder(folder).then(prepare);
+  const dismissNotices = () => update(withNoticesDismissed);
+  return { path: folder, history: () => history, refresh, checkForForeignBackups, dismissNotices, add };
 }
 
 /** Creates no parent folder, because a missing one is probably on a disk that is not mounted. */
@@ -121,21 +152,23 @@ async function createFolder(folder: string): Promise<void> {
   chownFromRoot(folder, ownerOfFolder(dirname(folder)));
 }
 
-/** A file of another size or type is no longer the one that this server wrote. */
-async function findPresent(folder: string, backups: readonly WrittenBackup[]): Promise<readonly WrittenBackup[]> {
-  const present: WrittenBackup[] = [];
-  for (const backup of backups) {
-    const stats = await lstat(join(folder, backup.name)).catch(ignoreMissing);
-    if (stats?.isFile() === true && stats.size === backup.bytes) present.push(backup);
+/** A file of another size or type is no longer the one that this server wrote. An unreachable one is missing too. */
+async function findPresent(folder: string, backups: readonly WrittenBackup[]): Promise<ReadonlySet<string>> {
+  const names = new Set(await readdir(folder).catch(() => []));
+  const present = new Set<string>();
+  for (const { name, bytes } of backups.filter((backup) => names.has(backup.name))) {
+    const stats = await lstat(join(folder, name)).catch(() => undefined);
+    if (stats?.isFile() === true && stats.size === bytes) present.add(name);
   }
   return present;
 }
 
-/** The random part keeps names unique between servers, and when the clock repeats a time. */
-function nameOf({ madeAt, pendingMigrations }: DatedBackup): string {
-  const time = new Date(madeAt).toISOString().replace(/:|\.\d+/g, '');
-  const suffix = pendingMigrations === undefined ? '' : '-before-migration';
-  return `picl-idp-${time}-${randomBytes(4).toString('hex')}${suffix}.tar.gz`;
+/** Whether the folder has a backup that may have users, and is not from this data folder. */
+async function hasForeignBackups(folder: string, dataFolder: string): Promise<boolean> {
+  const { archives, unreadable } = await listArchives(folder);
+  for (const { manifest } of archives)
+    if (manifest.users !== 0 && !(await isBackupRecorded(dataFolder, manifest.id))) return true;
+  return unreadable.length > 0;
 }
 
 async function removeWorkFolders(folder: string, prefix: string): Promise<void> {

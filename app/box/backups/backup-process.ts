@@ -40,7 +40,7 @@ async function runBackupCommand(
   let output = '';
   const child = forkRole({
     program,
-    parameters: ['backup', ...options, file],
+    parameters: ['backup', '--allow-damaged-accounts', ...options, file],
     // In a container, /tmp is memory. BOX_BACKUPS tells the command that the box does not use Cassandra.
     settings: { TMPDIR: workFolder, SQLITE_TMPDIR: workFolder, BOX_BACKUPS: dirname(workFolder) },
     nodeFlags: NODE_FLAGS,

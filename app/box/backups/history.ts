@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Log } from '../../platform/log.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
+import { withFileLock } from '../file-lock.ts';
 
 export const BACKUP_HISTORY_FILE = 'scheduled-backups.json';
 
@@ -18,29 +19,58 @@ const backupSchema = z.object({
   madeAt: z.int(),
   bytes: z.int(),
   pendingMigrations: z.string().optional(),
+  steadyAt: z.int().optional(),
+  uptime: z.object({ bootId: z.string(), ms: z.int() }).optional(),
+  /** Set while the file is not in the folder. It is `reported` if all backups vanished together. */
+  missing: z.enum(['reported', 'ignored']).optional(),
 });
 export type WrittenBackup = Readonly<z.infer<typeof backupSchema>>;
 
 const historySchema = z.object({
-  /** Distinguishes this server's files from those of others. */
+  /** Names this data folder's work folders. It is not the manifest's id, which a restored copy shares. */
   serverId: z.string().regex(/^[0-9a-f]{8}$/),
-  /** The folder of the newest backup. */
+  /** The backup folder, once it has held a backup of this server. */
   folder: z.string().optional(),
   /** In the order in which they were written. */
   backups: z.array(backupSchema).readonly(),
+  /** Set if the server had no users, and found backups that it had not written. */
+  foreignBackups: z.object({ folder: z.string(), isDismissed: z.boolean() }).optional(),
 });
 export type BackupHistory = Readonly<z.infer<typeof historySchema>>;
 
+/** @throws if the record is missing or damaged */
+export async function readHistory(dataFolder: string): Promise<BackupHistory> {
+  return historySchema.parse(JSON.parse(await readFile(join(dataFolder, BACKUP_HISTORY_FILE), 'utf8')));
+}
+
 /** Reads the record. Without a usable one, it starts another, which leaves all existing backups alone. */
-export async function readHistory(dataFolder: string, log: Log): Promise<BackupHistory> {
-  const file = join(dataFolder, BACKUP_HISTORY_FILE);
-  try {
-    return historySchema.parse(JSON.parse(await readFile(file, 'utf8')));
-  } catch (err) {
-    if ((err as NodeJS.ErrnoException).code !== 'ENOENT')
+export function openHistory(dataFolder: string, log: Log): Promise<BackupHistory> {
+  return readHistory(dataFolder).catch((err: NodeJS.ErrnoException) => {
+    const file = join(dataFolder, BACKUP_HISTORY_FILE);
+    if (err.code !== 'ENOENT')
       log.warn({ err }, `${file} is unusable and will be replaced: delete the earlier backups yourself`);
     return { serverId: randomBytes(4).toString('hex'), backups: [] };
-  }
+  });
+}
+
+export type HistoryChange = (history: BackupHistory) => BackupHistory;
+
+/**
+ * Changes the record under a lock, because `backup --dismiss` writes it while the server runs.
+ * @param lastKnown replaces a record that is missing or damaged
+ */
+export function updateHistory(
+  dataFolder: string,
+  lastKnown: BackupHistory,
+  change: HistoryChange,
+): Promise<BackupHistory> {
+  return withFileLock(join(dataFolder, BACKUP_HISTORY_FILE), async () => {
+    const stored = await readHistory(dataFolder).catch(() => undefined);
+    // Parsing puts the fields into one order, for the comparison.
+    const changed = historySchema.parse(change(stored ?? lastKnown));
+    if (JSON.stringify(changed) !== JSON.stringify(stored)) await writeHistory(dataFolder, changed);
+    return changed;
+  });
 }
 
 export function writeHistory(dataFolder: string, history: BackupHistory): Promise<void> {

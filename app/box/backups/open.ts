@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { ConfigError } from '../../platform/config.ts';
 import type { Log } from '../../platform/log.ts';
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../config.ts';
+import { operatorCommand } from '../operator-command.ts';
 import { realPathOf } from '../restore/layout.ts';
 import { openBackupFolder } from './backup-folder.ts';
 import { writeVerifiedArchive } from './backup-process.ts';
 import { createScheduler, type StartingScheduler } from './scheduler.ts';
+import { readUptime } from './steady-clock.ts';
 
 const DEFAULT_DAYS = 7;
 const DEFAULT_WEEKS = 4;
@@ -16,6 +18,7 @@ interface BackupsContext {
   readonly config: BoxConfig;
   /** The release directory. */
   readonly release: string;
+  readonly startedBy: string;
   readonly output: { readonly log: Log };
 }
 
@@ -23,7 +26,8 @@ interface BackupsContext {
  * @returns undefined if backups are off
  * @throws ConfigError or a file system error if the folder cannot be used
  */
-export async function openBackups({ config, release, output }: BackupsContext): Promise<StartingScheduler | undefined> {
+export async function openBackups(context: BackupsContext): Promise<StartingScheduler | undefined> {
+  const { config, release, startedBy, output } = context;
   const { BOX_BACKUPS: path, BOX_DATA_FOLDER: dataFolder } = config;
   if (path === undefined) return undefined;
   if (leadsInto(path, dataFolder))
@@ -36,7 +40,14 @@ export async function openBackups({ config, release, output }: BackupsContext): 
     writeArchive: (request) => writeVerifiedArchive(join(release, 'picl-idp.js'), request),
     log,
   });
-  return createScheduler({ folder, omissions: listOmissions(config), log, now: Date.now });
+  return createScheduler({
+    folder,
+    omissions: listOmissions(config),
+    log,
+    formatCommand: (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters),
+    now: Date.now,
+    uptime: readUptime,
+  });
 }
 
 function leadsInto(path: string, folder: string): boolean {

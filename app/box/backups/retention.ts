@@ -1,6 +1,8 @@
-/** Decides which scheduled backups to keep. Days and weeks are those of the host's time zone. */
+/** Decides which scheduled backups to keep. Days and weeks are those of the steady clock, in the host's time zone. */
 
 import { DAY_MS } from '../../platform/durations.ts';
+import { isIncomplete } from './names.ts';
+import { type BackupTimes, steadyTimeOf } from './steady-clock.ts';
 
 /** How many backups are kept that were not the first of their day. */
 const EXTRAS_MAX = 3;
@@ -14,38 +16,36 @@ export interface Retention {
   readonly weeks: number;
 }
 
-export interface DatedBackup {
-  /** In ms since the epoch, by a clock that may have been wrong. */
-  readonly madeAt: number;
+interface DatedBackup extends BackupTimes {
+  readonly name: string;
   /** Set if the backup preceded a migration. Equal values mean that the same migrations were pending. */
   readonly pendingMigrations?: string | undefined;
 }
 
 /**
- * Selects the backups to delete. It counts the days and weeks that have a backup instead of measuring ages, so neither
- * a wrong clock nor a long downtime expires the history.
+ * Selects the backups to delete. It counts the days and weeks that have a backup instead of measuring ages, so a
+ * long downtime does not expire the history. An incomplete backup never displaces a complete one.
  * @param backups in the order in which they were written. The last one is always kept.
  */
 export function selectExpired<Backup extends DatedBackup>(
   backups: readonly Backup[],
   retention: Retention,
 ): readonly Backup[] {
-  const newest = backups.at(-1);
-  if (newest === undefined) return [];
-  const regular = backups.filter(({ pendingMigrations }) => pendingMigrations === undefined);
-  // Either these dates are wrong or today's is. So they are kept, and displace nothing.
-  const future = regular.filter((backup) => dayOf(backup) > dayOf(newest));
-  const past = regular.filter((backup) => dayOf(backup) <= dayOf(newest));
-  const kept = new Set([newest, ...future, ...selectRecent(past, retention), ...selectBeforeMigrations(backups)]);
+  const complete = backups.filter((backup) => !isIncomplete(backup));
+  const kept = new Set([...selectKept(complete, retention), ...selectKept(backups, retention).filter(isIncomplete)]);
   return backups.filter((backup) => !kept.has(backup));
+}
+
+function selectKept<Backup extends DatedBackup>(backups: readonly Backup[], retention: Retention): Backup[] {
+  const regular = backups.filter(({ pendingMigrations }) => pendingMigrations === undefined);
+  return [...backups.slice(-1), ...selectRecent(regular, retention), ...selectBeforeMigrations(backups)];
 }
 
 /** Selects the first backup of each recent day, the first of each week before those, and the newest extra ones. */
 function selectRecent<Backup extends DatedBackup>(backups: readonly Backup[], retention: Retention): Backup[] {
-  // The order of writing decides what is recent, because a clock that was behind gave new data old dates.
   const firstOfDays = firstOfEach(backups, dayOf);
   const [previousDay = 0, latestDay = 0] = firstOfDays.slice(-2).map(dayOf);
-  // A gap may be a jump of the clock, so the day after it displaces nothing until another day follows.
+  // A gap may be a wrong clock after a reboot, so the day after it displaces nothing until another day follows.
   const isAfterGap = Math.abs(latestDay - previousDay) > 1;
   const daily = lastOf(firstOfDays, retention.days + (isAfterGap ? 1 : 0));
   const olderWeeks = firstOfEach(firstOfDays, weekOf).filter((backup) => !daily.includes(backup));
@@ -72,8 +72,8 @@ function lastOf<Item>(items: readonly Item[], count: number): Item[] {
   return items.slice(Math.max(0, items.length - count));
 }
 
-function dayOf({ madeAt }: DatedBackup): number {
-  const date = new Date(madeAt);
+function dayOf(backup: DatedBackup): number {
+  const date = new Date(steadyTimeOf(backup));
   return Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()) / DAY_MS;
 }
 

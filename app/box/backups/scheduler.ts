@@ -1,5 +1,6 @@
 /** Runs the backups of a box (the single-host deployment): every night, on request, and before a migration. */
 
+import { singleFlight } from '../../platform/bounded-calls.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
 import { explain } from '../../platform/explain.ts';
 import { describeFileError, isFileError } from '../../platform/file-errors.ts';
@@ -8,6 +9,8 @@ import type { BackupStatus } from '../admin/api.ts';
 import { DataFolderRefused } from '../data-folder.ts';
 import type { Stoppable } from '../shutdown.ts';
 import type { BackupFolder } from './backup-folder.ts';
+import { type FormatCommand, listNotices, presentBackups } from './notices.ts';
+import type { Uptime } from './steady-clock.ts';
 
 /** The hour of the nightly backup, in the host's time zone. */
 const NIGHTLY_HOUR = 3;
@@ -17,9 +20,14 @@ const RETRY_AFTER_MS = HOUR_MS;
 /** A day, plus time for a change of daylight saving time and for the backup itself. */
 const OVERDUE_AFTER_MS = 26 * HOUR_MS;
 const TIMEOUT_MS = 6 * HOUR_MS;
+/** How long a status waits for the folder, whose disk may be asleep. It is below the timeout of a metrics scrape. */
+const REFRESH_TIMEOUT_MS = 3000;
 
 export interface BackupScheduler extends Stoppable {
   status(): BackupStatus;
+  /** Looks at the folder first. The schedule does so only for a backup, which lets the folder's disk sleep. */
+  currentStatus(): Promise<BackupStatus>;
+  dismissNotices(): Promise<void>;
   /** Starts a backup, unless one is running, and returns at once; `status().isRunning` is then true. */
   backUpNow(): void;
 }
@@ -31,6 +39,8 @@ export interface StartingScheduler extends BackupScheduler {
    * @throws DataFolderRefused if the backup fails
    */
   backUpBefore(migrations: readonly string[]): Promise<void>;
+  /** Call this for a server without users, before anyone can sign up. */
+  checkForForeignBackups(): Promise<void>;
   /** Call this once the databases exist. */
   startSchedule(): void;
 }
@@ -39,28 +49,48 @@ interface SchedulerOptions {
   readonly folder: BackupFolder;
   readonly omissions: readonly string[];
   readonly log: Log;
+  readonly formatCommand: FormatCommand;
   readonly now: () => number;
+  readonly uptime: () => Uptime;
   /** @default ten seconds */
   readonly pollIntervalMs?: number;
 }
 
 export function createScheduler(options: SchedulerOptions): StartingScheduler {
-  const { folder, omissions, log, now, pollIntervalMs = POLL_INTERVAL_MS } = options;
+  const { folder, omissions, log, formatCommand, now, uptime, pollIntervalMs = POLL_INTERVAL_MS } = options;
   const startedAt = now();
   const stopping = new AbortController();
   let running: Promise<void> | undefined;
   let failure: BackupStatus['failure'];
   let timer: NodeJS.Timeout | undefined;
   let wasOverdue = false;
+  let skippedAt: number | undefined;
+  let refreshing: Promise<void> | undefined;
+  let loggedNotices: readonly string[] = [];
+
+  const logNewNotices = () => {
+    const messages = listNotices(folder.history(), formatCommand).map(({ message }) => message);
+    for (const message of messages) if (!loggedNotices.includes(message)) log.warn(message);
+    loggedNotices = messages;
+  };
+
+  const refresh = singleFlight(REFRESH_TIMEOUT_MS, () => {
+    // A folder or a history that stays unusable fails the next backup, which reports the reason.
+    refreshing = folder.refresh().then(logNewNotices, () => undefined);
+    return refreshing;
+  });
 
   const attempt = async (pendingMigrations?: string) => {
     const timeout = new AbortController();
     const timeoutTimer = setTimeout(() => timeout.abort(new Error('it did not finish in six hours')), TIMEOUT_MS);
     try {
       const signal = AbortSignal.any([stopping.signal, timeout.signal]);
-      const { name, bytes } = await folder.add({ madeAt: now(), pendingMigrations }, signal);
+      await refreshing;
+      const backup = await folder.add({ madeAt: now(), uptime: uptime(), pendingMigrations }, signal);
       failure = undefined;
-      log.info(`wrote and verified the backup ${name} (${bytes} bytes)`);
+      skippedAt = backup === undefined ? now() : undefined;
+      if (backup === undefined) return log.info('wrote no backup, because the server has no users');
+      log.info(`wrote and verified the backup ${backup.name} (${backup.bytes} bytes)`);
       for (const omission of omissions) log.warn(omission);
     } catch (error) {
       if (stopping.signal.aborted) return;
@@ -68,6 +98,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       log.error({ reason: failure.reason }, 'a backup failed');
     } finally {
       clearTimeout(timeoutTimer);
+      logNewNotices();
     }
   };
 
@@ -81,17 +112,20 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
 
   const status = (): BackupStatus => {
     const time = now();
-    const backups = folder.list();
+    const backups = presentBackups(folder.history());
     const last = backups.at(-1);
+    const succeededAt = skippedAt ?? last?.madeAt;
     return {
       folder: folder.path,
       isRunning: running !== undefined,
       last: last && { name: last.name, madeAt: last.madeAt, bytes: last.bytes },
       failure,
-      isOverdue: Math.abs(time - (last?.madeAt ?? startedAt)) > OVERDUE_AFTER_MS,
-      nextAt: nextAttemptAt(time, { madeAt: last?.madeAt, failedAt: failure?.at }),
+      skippedAt,
+      isOverdue: Math.abs(time - (succeededAt ?? startedAt)) > OVERDUE_AFTER_MS,
+      nextAt: nextAttemptAt(time, { madeAt: succeededAt, failedAt: failure?.at }),
       count: backups.length,
       omissions,
+      notices: listNotices(folder.history(), formatCommand),
     };
   };
 
@@ -109,6 +143,14 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
 
   return {
     status,
+    currentStatus: async () => {
+      if (running === undefined) await refresh().catch(() => undefined);
+      return status();
+    },
+    dismissNotices: () => folder.dismissNotices().then(logNewNotices),
+    checkForForeignBackups: async () => {
+      await folder.checkForForeignBackups().catch((err: unknown) => log.error({ err }, `${folder.path} is unusable`));
+    },
     backUpNow: () => void run(),
     backUpBefore: async (migrations) => {
       if (migrations.length === 0) return;
@@ -122,6 +164,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
         );
     },
     startSchedule: () => {
+      logNewNotices();
       if (!stopping.signal.aborted) timer = setInterval(poll, pollIntervalMs);
     },
     expectExit,

@@ -42,6 +42,7 @@ interface StartOptions {
 
 export interface StartedMysql extends MysqlAccess {
   readonly child: Child;
+  readonly contents: FolderContents;
   readonly usersByNode: ReadonlyMap<string, number>;
 }
 
@@ -68,7 +69,8 @@ export async function startBoxMysql(options: StartOptions): Promise<StartedMysql
     }
     for (const step of await migrateMysql(database)) log.info({ step }, 'migrated the MySQL schema');
     if (hasSyncData(data)) await assertHasSyncUsers(database);
-    await bindFolderToAccounts(config, data, () => (owner === 'none' ? 'new' : readContents(database, data)));
+    const contents = owner === 'none' ? 'new' : await readContents(database, data);
+    await bindFolderToAccounts(config, data, () => contents);
     await makePrivate(folder);
     await writeRoleLogins(folder, mysql);
     await adoptDatabase(dataFolder, mysql, keyring);
@@ -78,6 +80,7 @@ export async function startBoxMysql(options: StartOptions): Promise<StartedMysql
     return {
       url,
       folder,
+      contents,
       child: { name: 'mysql', pid: () => undefined, expectExit: () => undefined, stop: close },
       usersByNode: new Map(nodes.map(({ node, current_load: users }) => [node, users])),
     };

@@ -1,6 +1,6 @@
 /** Defines the `picl-idp backup` and `picl-idp restore` commands for a box (the single-host deployment). */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { defaultDataFolder, jsonOption } from '../options.ts';
 
 export function backupCommand(): Command {
@@ -8,13 +8,23 @@ export function backupCommand(): Command {
     .description(
       'Backs up a running or stopped box to a single file. Protect the file, because it contains every key. Accounts in MySQL need their own backup.',
     )
-    .argument('<file>', 'file to create, for example picl-idp.tar.gz or s3://BUCKET/KEY; - for standard output')
+    .argument('[file]', 'file to create, for example picl-idp.tar.gz or s3://BUCKET/KEY; - for standard output')
     .option('--data <folder>', 'data folder of the box', defaultDataFolder())
     .option('--verify', 'check that an existing backup (- for standard input) can be restored')
     .option('--allow-damaged-accounts', 'only warn if some accounts cannot be decrypted')
+    .addOption(
+      new Option(
+        '--dismiss',
+        "instead of a backup, dismiss the server's notices about vanished or foreign backups",
+      ).conflicts('verify'),
+    )
     .addOption(jsonOption())
-    .action(async (file: string, options) => {
-      if (options.verify === true) await (await import('./verifying.ts')).verify(file, options, console);
+    .action(async (file: string | undefined, options, command: Command) => {
+      if (options.dismiss === true) {
+        if (file !== undefined) command.error(`error: option '--dismiss' takes no file, got '${file}'`);
+        await (await import('./history.ts')).dismissNotices(options, console);
+      } else if (file === undefined) command.error("error: missing required argument 'file'");
+      else if (options.verify === true) await (await import('./verifying.ts')).verify(file, options, console);
       else await (await import('./backing-up.ts')).backUp(file, options, console);
     });
 }
@@ -24,13 +34,14 @@ export function restoreCommand(): Command {
     .description(
       'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed.',
     )
-    .argument('<file>', 'backup file or s3://BUCKET/KEY; - for standard input')
+    .argument('<file>', 'backup file or s3://BUCKET/KEY; a folder for its newest complete backup; - for standard input')
     .option('--data <folder>', 'data folder of the box; created if missing', defaultDataFolder())
     .option(
       '--mysql <file>',
       'connection file of the MySQL database with the accounts (default: that of the last start)',
     )
     .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
+    .option('--yes', "replace another server's users without asking")
     .addOption(jsonOption())
     .action(async (file: string, options) => {
       const { restore } = await import('./restoring.ts');

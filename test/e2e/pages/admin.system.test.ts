@@ -1,6 +1,6 @@
 /** Tests the admin page in Chromium: every view and action, with the keyboard, and with the accessibility checks. */
 
-import { renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import axe from 'axe-core';
@@ -209,13 +209,26 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       writeFileSync(backups, '');
       await button('Back up now').click();
       await statusSays('The backup failed');
-      expect(await page.locator('#backups .warning').textContent()).toContain(backups);
+      expect(await page.locator('#backups .warning', { hasText: 'failed' }).textContent()).toContain(backups);
       await expectAccessible();
       renameSync(backups, `${backups}.file`);
       renameSync(`${backups}.away`, backups);
       await button('Back up now').click();
       await statusSays('written and verified');
       expect(await page.locator('#backups .warning').count()).toBe(0);
+    });
+
+    test('shows that the backups have vanished, until the operator dismisses it', async () => {
+      renameSync(backups, `${backups}.unmounted`);
+      mkdirSync(backups);
+      await button('Back up now').click();
+      await statusSays('written and verified');
+      expect(await page.locator('#backups .warning').textContent()).toContain('All earlier backups have vanished');
+      await expectAccessible();
+      await pressWithKeyboard('Dismiss the notice');
+      await statusSays('dismissed');
+      expect(await page.locator('#backups .warning').count()).toBe(0);
+      expect(await button('Dismiss the notice').count()).toBe(0);
     });
 
     test('signs out on the server, and asks for the token when a session has ended', async () => {

@@ -37,3 +37,9 @@ export function fillRecords(box: StoppedBox, account: string): void {
     records.write(ANAS, [record('a', 'sealed')]);
   });
 }
+
+/** Corrupts the encrypted keys of one account in a data folder. */
+export function damageOneAccount(box: StoppedBox): void {
+  box.rows(`UPDATE accounts SET sealedSecrets = sealedSecrets || '00'
+    WHERE uid = (SELECT min(uid) FROM accounts WHERE deadAt IS NULL)`);
+}

@@ -1,7 +1,7 @@
 /** The status section: health checks, disk, capacity and backups. */
 
 import { element, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
-import type { BackupStatus, HealthCheck, Status, StorageNode } from '../api.ts';
+import type { BackupNotice, BackupStatus, HealthCheck, Status, StorageNode } from '../api.ts';
 import { call } from './client.ts';
 import { create, createUsage, formatSize, formatTime } from './elements.ts';
 
@@ -16,6 +16,7 @@ export async function showStatus(): Promise<Status> {
   element('capacity').replaceChildren(...describeNodes(nodes));
   element('backups').replaceChildren(...describeBackups(backups));
   element('back-up').hidden = backups === null;
+  element('dismiss').hidden = !backups?.notices.some(({ canDismiss }) => canDismiss);
   return status;
 }
 
@@ -28,9 +29,21 @@ export async function backUp(): Promise<string> {
     ({ backups } = await showStatus());
   }
   if (backups?.failure !== undefined) throw new UserFacingError('The backup failed.');
+  if (backups?.skippedAt !== undefined) return 'No backup was written, because the server has no users.';
   // A backup that a shutdown aborts leaves no failure.
   if ((backups?.last?.name ?? null) === previous) throw new UserFacingError('The backup did not finish.');
+  if (backups?.notices.some(({ kind }) => kind === 'incomplete'))
+    throw new UserFacingError('The backup is written, but incomplete.');
   return 'The backup is written and verified.';
+}
+
+/** @returns the message for the status line */
+export async function dismissNotices(): Promise<string> {
+  await call('backups/dismiss', {});
+  await showStatus();
+  // The pressed button is hidden now.
+  element('back-up').focus();
+  return 'The notice is dismissed.';
 }
 
 function describeChecks(checks: readonly HealthCheck[]): readonly HTMLElement[] {
@@ -74,7 +87,13 @@ function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
   const next = isRunning ? 'One is running now' : `Next: ${formatTime(nextAt)}`;
   return [
     create('p', '', last === undefined ? 'None yet' : `Last: ${formatTime(last.madeAt)}, ${formatSize(last.bytes)}`),
+    ...backups.notices.map(describeNotice),
     ...warnings.map((warning) => create('p', 'warning', warning)),
     create('p', 'hint', `${next}. ${count} kept in `, create('code', '', folder)),
   ];
+}
+
+function describeNotice({ message }: BackupNotice): HTMLElement {
+  const parts = message.split('`').map((text, index) => (index % 2 === 1 ? create('code', '', text) : text));
+  return create('p', 'warning', ...parts);
 }

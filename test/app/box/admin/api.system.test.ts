@@ -54,7 +54,14 @@ describe('with local accounts', () => {
   afterAll(stop);
 
   test('every route needs a session, which the token is not', async () => {
-    const requests = ['GET status', 'POST backups', 'GET accounts', 'POST accounts', 'POST sign-out'];
+    const requests = [
+      'GET status',
+      'POST backups',
+      'POST backups/dismiss',
+      'GET accounts',
+      'POST accounts',
+      'POST sign-out',
+    ];
     await expectSessionRequired(box, requests, token);
   });
 

@@ -2,6 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { type Retention, selectExpired } from '../../../../app/box/backups/retention.ts';
+import { type BackupTimes, nextSteadyTime } from '../../../../app/box/backups/steady-clock.ts';
 
 const DEFAULT = { days: 7, weeks: 4 };
 
@@ -13,18 +14,32 @@ const NIGHTS = [
 const WEEKS = ['03-08', '03-15', '03-22', '03-29'];
 const DAYS = ['04-04', '04-05', '04-06', '04-07', '04-08', '04-09', '04-10'];
 const HISTORY = [...WEEKS, ...DAYS].map((day) => `2027-${day}T03:00`);
-const inThePast = (name: string) => name.replace('2027', '2021');
+const inThePast = (name: string) => `${name.replace('2027', '2021')}@${name}`;
 
-/** Writes each backup in turn, and deletes the expired ones. @param names a time, and any pending migrations */
-function keptAfter(names: readonly string[], retention: Retention = DEFAULT): readonly string[] {
-  let kept: { name: string; madeAt: number; pendingMigrations: string | undefined }[] = [];
-  for (const name of names) {
-    const [time = '', pendingMigrations] = name.split(' ');
-    kept.push({ name, madeAt: new Date(time).getTime(), pendingMigrations });
+/**
+ * Writes each backup in turn, and deletes the expired ones.
+ * @param names the system time, and any pending migrations. `@TIME` is the real time if it differs, and `!` marks an
+ * incomplete backup.
+ */
+function keptAfter(names: readonly string[], retention: Retention = DEFAULT, { reboots = false } = {}) {
+  let kept: (BackupTimes & { label: string; name: string; pendingMigrations: string | undefined })[] = [];
+  for (const label of names) {
+    const [times = '', pendingMigrations] = label.replace('!', '').split(' ');
+    const [madeAt = 0, realTime = madeAt] = times.split('@').map((time) => new Date(time).getTime());
+    const uptime = reboots ? { bootId: label, ms: 60_000 } : { bootId: 'first', ms: realTime };
+    const name = label.includes('!') ? 'picl-idp-incomplete.tar.gz' : 'picl-idp.tar.gz';
+    kept.push({
+      label,
+      name,
+      madeAt,
+      uptime,
+      steadyAt: nextSteadyTime(kept.at(-1), madeAt, uptime),
+      pendingMigrations,
+    });
     const expired = selectExpired(kept, retention);
     kept = kept.filter((backup) => !expired.includes(backup));
   }
-  return kept.map(({ name }) => name);
+  return kept.map(({ label }) => label);
 }
 
 const minutesOf = (hour: string, suffix = '') =>
@@ -49,26 +64,42 @@ test('keeps the three newest extra backups, which evict no nightly one and expir
   expect(keptAfter([...clicks, '2027-04-11T03:00'], { days: 1, weeks: 0 })).toEqual(['2027-04-11T03:00']);
 });
 
-test.each(['2099-01-01', '1970-01-02'])('a clock that jumps to %s deletes nothing of the history', (day) => {
-  expect(keptAfter([...NIGHTS, ...minutesOf(`${day}T12`)]).slice(0, 11)).toEqual(HISTORY);
+test.each([false, true])('many wrong dates within an hour delete nothing of the history (reboots: %s)', (reboots) => {
+  const jumps = minutesOf('2027-04-10T12').map((real, index) => `${1971 + ((index * 37) % 120)}-01-01T12:00@${real}`);
+  expect(keptAfter([...NIGHTS, ...jumps], DEFAULT, { reboots })).toEqual([...HISTORY, ...jumps.slice(-3)]);
 });
 
-test('a backup from the future takes no place of a real one', () => {
-  expect(keptAfter(['2099-01-01T03:00', ...NIGHTS])).toEqual(['2099-01-01T03:00', ...HISTORY]);
+test('a clock that gains a day every minute deletes nothing of the history', () => {
+  const jumps = minutesOf('2027-04-10T12')
+    .slice(1, 20)
+    .map((real) => `2027-04-${real.slice(-2)}T12:00@${real}`);
+  expect(keptAfter([...NIGHTS, ...jumps])).toEqual([...HISTORY, ...jumps.slice(-3)]);
 });
 
-test('a clock that stays in the past rotates its own backups, and leaves the earlier ones alone', () => {
-  expect(keptAfter([...NIGHTS, ...NIGHTS.map(inThePast)])).toEqual([...HISTORY, ...HISTORY.map(inThePast)]);
+test('a backup with a date in the future expires at its real age', () => {
+  const names = ['2027-02-27T03:00', '2099-01-01T03:00@2027-02-28T03:00', ...NIGHTS];
+  expect(keptAfter(names)).toEqual(HISTORY);
 });
 
-test('correcting a clock that was behind keeps the backups with the newest data', () => {
-  const kept = keptAfter([...NIGHTS, ...NIGHTS.map(inThePast), '2027-05-21T12:00']);
-  expect(kept).toEqual([...HISTORY.map(inThePast), '2027-05-21T12:00']);
+test('a clock that falls behind and stays there keeps the same backups as a correct one', () => {
+  const names = [...NIGHTS.slice(0, 3), ...NIGHTS.slice(3).map(inThePast)];
+  expect(keptAfter(names)).toEqual(HISTORY.map(inThePast));
 });
 
-test('a host that runs only now and then keeps a bounded number', () => {
+test('a host that is off between its backups keeps the usual history', () =>
+  expect(keptAfter(NIGHTS, DEFAULT, { reboots: true })).toEqual(HISTORY));
+
+test('a server that runs only now and then keeps a bounded number', () => {
   const years = Array.from({ length: 30 }, (_, index) => `${2027 + index}-06-01T20:00`);
   expect(keptAfter(years)).toEqual(years.slice(-12));
+  expect(keptAfter(years, DEFAULT, { reboots: true })).toEqual([years[0], ...years.slice(-3)]);
+});
+
+test('incomplete backups displace only each other, and expire after a repair', () => {
+  const mark = (name: string) => `${name}!`;
+  const complete = ['2027-02-26T03:00', '2027-02-27T03:00 accounts', '2027-02-28T03:00'];
+  expect(keptAfter([...complete, ...NIGHTS.map(mark)])).toEqual([...complete, ...HISTORY.map(mark)]);
+  expect(keptAfter(['2027-02-28T03:00!', ...NIGHTS])).toEqual(HISTORY);
 });
 
 test('a restart loop before a migration evicts neither the history nor the backup of the untouched schema', () => {

@@ -1,14 +1,26 @@
 /** Tests scheduled backups with a controlled clock. The real `backup` command runs in this process. */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { type BackupFolderOptions, openBackupFolder } from '../../../../app/box/backups/backup-folder.ts';
 import { createScheduler, type StartingScheduler } from '../../../../app/box/backups/scheduler.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
-import { ANAS, command, fillRecords, record } from '../../../support/cli/backups.ts';
-import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
+import { fileOf, unpack } from '../../../releases/released.ts';
+import { ANAS, command, damageOneAccount, fillRecords, record } from '../../../support/cli/backups.ts';
+import { makeStoppedBox, makeUnrelatedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 
@@ -22,6 +34,8 @@ let logged: string[];
 let schedulers: StartingScheduler[];
 
 const at = (localTime: string) => new Date(localTime).getTime();
+const noticesOf = async (scheduler: StartingScheduler) =>
+  (await scheduler.currentStatus()).notices.map(({ kind }) => kind);
 const files = () => readdirSync(folder).sort();
 
 beforeEach(async () => {
@@ -36,15 +50,23 @@ beforeEach(async () => {
 afterEach(() => Promise.all(schedulers.map((scheduler) => scheduler.stop())));
 
 const writeArchive: BackupFolderOptions['writeArchive'] = async ({ dataFolder, file }) => {
-  await command('backup', '--data', dataFolder, file);
-  await command('backup', '--verify', file);
+  await command('backup', '--allow-damaged-accounts', '--data', dataFolder, file);
+  await command('backup', '--allow-damaged-accounts', '--verify', file);
 };
 
 async function start(changes: Partial<BackupFolderOptions> = {}): Promise<StartingScheduler> {
   const log = createLogger({ service: 'box', write: (line) => logged.push(JSON.parse(line).msg) });
   const options = { folder, dataFolder: box.folder, retention: { days: 1, weeks: 0 }, writeArchive, log, ...changes };
   const backups = await openBackupFolder(options);
-  const scheduler = createScheduler({ folder: backups, omissions: [], log, now: () => time, pollIntervalMs: 1 });
+  const scheduler = createScheduler({
+    folder: backups,
+    omissions: [],
+    log,
+    formatCommand: (...parameters) => parameters.join(' '),
+    now: () => time,
+    uptime: () => ({ bootId: 'first', ms: time }),
+    pollIntervalMs: 1,
+  });
   schedulers.push(scheduler);
   return scheduler;
 }
@@ -53,8 +75,8 @@ async function start(changes: Partial<BackupFolderOptions> = {}): Promise<Starti
 async function reach(scheduler: StartingScheduler, newTime: number): Promise<void> {
   time = newTime;
   const hasEnded = () => {
-    const { isRunning, last, failure } = scheduler.status();
-    return !isRunning && (failure?.at ?? last?.madeAt) === time;
+    const { isRunning, last, failure, skippedAt } = scheduler.status();
+    return !isRunning && (failure?.at ?? skippedAt ?? last?.madeAt) === time;
   };
   await until('a backup', hasEnded, { everyMs: 1, timeoutMs: 20_000 });
 }
@@ -102,6 +124,7 @@ test('after a restart, a backup is due only if a night has passed or none is lef
     nextAt: at('2027-03-02T03:00'),
     count: 1,
     omissions: [],
+    notices: [],
   });
   time = at('2027-03-02T08:00');
   expect((await start()).status().nextAt).toBe(time);
@@ -185,7 +208,7 @@ test('a folder that has disappeared fails the backups but not the start, and is 
 
   mkdirSync(folder);
   await backUp(scheduler, '2027-03-02T04:00');
-  expect(logged).toContain(`the earlier backups are no longer in ${folder}: check that its disk is mounted`);
+  expect(logged).toContainEqual(expect.stringContaining(`All earlier backups have vanished from ${folder}`));
 
   rmSync(folder, { recursive: true });
   renameSync(join(root, 'unmounted'), folder);
@@ -205,4 +228,150 @@ test("a manual backup does not report the server's record as left out", async ()
   await backUp(await start(), '2027-03-01T12:00');
   const { stdout } = await command('backup', '--json', '--data', box.folder, join(root, 'manual.tar.gz'));
   expect(JSON.parse(stdout).leftOut).toEqual([]);
+});
+
+test('warns once if the file system lets others read the archives', async () => {
+  const scheduler = await start({
+    writeArchive: (request) => writeArchive(request).then(() => chmodSync(request.file, 0o755)),
+  });
+  const warnings = () => logged.filter((line) => line.startsWith('Others may be able to read'));
+  await backUp(scheduler, '2027-03-01T12:00');
+  expect(warnings()).toEqual([]);
+  chmodSync(folder, 0o755);
+  await backUp(scheduler, '2027-03-02T12:00');
+  await backUp(scheduler, '2027-03-03T12:00');
+  expect(warnings()).toHaveLength(1);
+});
+
+describe('on the folders of a597e2b', () => {
+  const released = 'picl-idp-2027-01-01T013611Z-7a47ab03.tar.gz';
+  beforeEach(() => {
+    rmSync(box.folder, { recursive: true });
+    unpack(fileOf('a597e2b', 'data.tar.gz'), root);
+    cpSync(fileOf('a597e2b', 'nightly'), folder, { recursive: true });
+  });
+
+  test('the backup of that release counts, and expires', async () => {
+    const scheduler = await start();
+    expect(scheduler.status()).toMatchObject({ last: { name: released }, notices: [] });
+    await backUp(scheduler, '2027-01-02T12:00');
+    const name = await backUp(scheduler, '2027-01-03T12:00');
+    expect(name).toMatch(/^picl-idp-2027-01-0\dT\d{6}Z-127-0-0-1-[0-9a-f]{8}\.tar\.gz$/);
+    expect(files()).toEqual([name]);
+  });
+
+  test('a damaged account marks the backups, which stop no migration and expire no complete one', async () => {
+    damageOneAccount(box);
+    const scheduler = await start();
+    time = at('2027-01-02T11:00');
+    await scheduler.backUpBefore(['accounts 99']);
+    await backUp(scheduler, '2027-01-02T12:00');
+    const name = await backUp(scheduler, '2027-01-03T12:00');
+    expect(name).toMatch(/-incomplete\.tar\.gz$/);
+    expect(files()).toEqual([released, expect.stringMatching(/-incomplete-before-migration\.tar\.gz$/), name]);
+    await expect(command('backup', '--verify', join(folder, name))).rejects.toThrow('does not open 1 of 14 accounts');
+    await scheduler.dismissNotices();
+    expect(await noticesOf(await start())).toEqual(['incomplete']);
+
+    box.rows('UPDATE accounts SET deadAt = 1 WHERE uid = (SELECT min(uid) FROM accounts WHERE deadAt IS NULL)');
+    await backUp(scheduler, '2027-01-04T12:00');
+    expect(await noticesOf(scheduler)).toEqual([]);
+  });
+
+  test('a keyring that opens no account fails the backup', async () => {
+    box.rows("UPDATE accounts SET sealedSecrets = 'x'");
+    const scheduler = await start();
+    await backUp(scheduler, '2027-01-02T12:00');
+    expect(scheduler.status().failure?.reason).toContain('does not open 14 of 14 accounts');
+    expect(files()).toEqual([released]);
+  });
+});
+
+describe('vanished backups', () => {
+  /** Exchanges the disk's contents with those of the folder below its mount point. */
+  function toggleMount(): void {
+    mkdirSync(`${folder}.hidden`, { recursive: true });
+    renameSync(folder, `${folder}.swap`);
+    renameSync(`${folder}.hidden`, folder);
+    renameSync(`${folder}.swap`, `${folder}.hidden`);
+  }
+
+  test('are reported each time, through new backups and restarts, until they return', async () => {
+    let scheduler = await start();
+    await backUp(scheduler, '2027-03-01T12:00');
+    for (const localTime of ['2027-03-02T12:00', '2027-03-03T12:00']) {
+      toggleMount();
+      expect(await noticesOf(scheduler)).toEqual(['vanished']);
+      await backUp(scheduler, localTime);
+      scheduler = await start();
+      expect(await noticesOf(scheduler)).toEqual(['vanished']);
+      toggleMount();
+      expect(await noticesOf(scheduler)).toEqual([]);
+    }
+  });
+
+  test('can be dismissed while the server runs, which does not cover the next loss', async () => {
+    const scheduler = await start();
+    for (const localTime of ['2027-03-01T12:00', '2027-03-02T12:00']) {
+      rmSync(join(folder, await backUp(scheduler, localTime)));
+      expect(await noticesOf(scheduler)).toEqual(['vanished']);
+      const { stdout } = await command('backup', '--dismiss', '--data', box.folder);
+      expect(stdout).toBe('Dismissed the notice about vanished backups.\n');
+      expect(await noticesOf(scheduler)).toEqual([]);
+      expect(await noticesOf(await start())).toEqual([]);
+    }
+  });
+
+  test('are not reported if one remains, or if the operator names another folder', async () => {
+    const scheduler = await start();
+    const first = await backUp(scheduler, '2027-03-01T12:00');
+    await backUp(scheduler, '2027-03-01T12:00');
+    rmSync(join(folder, first));
+    expect(await noticesOf(scheduler)).toEqual([]);
+    expect(await noticesOf(await start({ folder: join(root, 'new') }))).toEqual([]);
+  });
+});
+
+describe('a server without users', () => {
+  async function loseDataFolder(): Promise<StartingScheduler> {
+    rmSync(box.folder, { recursive: true });
+    await makeUnrelatedBox(box.folder);
+    const scheduler = await start();
+    await scheduler.checkForForeignBackups();
+    return scheduler;
+  }
+
+  test('adds no backup beside foreign ones, and reports them until a restore, even after a sign-up', async () => {
+    const name = await backUp(await start(), '2027-03-01T12:00');
+    const scheduler = await loseDataFolder();
+    expect(scheduler.status().notices).toMatchObject([{ message: expect.stringContaining(`\`restore ${folder}\``) }]);
+    await backUp(scheduler, '2027-03-05T03:00');
+    expect(files()).toEqual([name]);
+    expect(scheduler.status()).toMatchObject({ failure: undefined, isOverdue: false, nextAt: at('2027-03-06T03:00') });
+
+    fillRecords(box, 'ben');
+    await backUp(scheduler, '2027-03-06T03:00');
+    expect(files()).toHaveLength(2);
+    expect(await noticesOf(await start())).toEqual(['foreign']);
+    await command('restore', join(folder, name), '--data', box.folder, '--yes');
+    expect((await start()).status()).toMatchObject({ notices: [], last: undefined });
+  });
+
+  test('keeps a dismissal, and backs up once a uid is allowed', async () => {
+    await backUp(await start(), '2027-03-01T12:00');
+    await (await loseDataFolder()).dismissNotices();
+    const scheduler = await start();
+    await backUp(scheduler, '2027-03-02T03:00');
+    expect(scheduler.status()).toMatchObject({ notices: [], count: 0 });
+    writeFileSync(join(box.folder, 'secrets/allowed-users.json'), JSON.stringify({ uids: ['a'.repeat(32)] }));
+    await backUp(scheduler, '2027-03-03T03:00');
+    expect(scheduler.status().count).toBe(1);
+  });
+
+  test('ignores unrelated files, and backups without users', async () => {
+    await backUp(await loseDataFolder(), '2027-03-01T12:00');
+    writeFileSync(join(folder, 'picl-idp-0.6.0.tar.gz'), 'not a backup');
+    expect(files()).toHaveLength(2);
+    expect(await noticesOf(await loseDataFolder())).toEqual([]);
+  });
 });

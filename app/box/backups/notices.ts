@@ -1,0 +1,76 @@
+/**
+ * The problems with backups that outlast a restart: all backups have vanished, the server may have lost its data, or
+ * the newest backup is incomplete. These functions are pure.
+ */
+
+import type { BackupNotice } from '../admin/api.ts';
+import type { BackupHistory, WrittenBackup } from './history.ts';
+import { isIncomplete } from './names.ts';
+
+/** How many missing backups stay on record. They expire as usual if their disk is mounted again. */
+const MISSING_MAX = 1000;
+
+export function presentBackups({ backups }: BackupHistory): readonly WrittenBackup[] {
+  return backups.filter(({ missing }) => missing === undefined);
+}
+
+/**
+ * Records which backups are in the folder now. If all that were there last time are gone, they are reported until one
+ * of them returns. Newer backups do not end the report, because they may be on the disk below a mount point.
+ */
+export function withPresence(history: BackupHistory, folder: string, presentNames: ReadonlySet<string>): BackupHistory {
+  const isPresent = ({ name }: WrittenBackup) => presentNames.has(name);
+  const reported = history.backups.filter(({ missing }) => missing === 'reported');
+  const expected = reported.length > 0 ? reported : presentBackups(history);
+  // An operator who names another folder expects no backups there.
+  const vanished = history.folder === folder && !expected.some(isPresent) ? expected : [];
+  const backups = history.backups.map((backup): WrittenBackup => {
+    if (isPresent(backup)) return { ...backup, missing: undefined };
+    return { ...backup, missing: vanished.includes(backup) ? 'reported' : 'ignored' };
+  });
+  const forgotten = backups.filter(({ missing }) => missing === 'ignored').slice(0, -MISSING_MAX);
+  return {
+    ...history,
+    folder: presentNames.size > 0 ? folder : history.folder,
+    backups: backups.filter((backup) => !forgotten.includes(backup)),
+  };
+}
+
+/** A dismissal holds for as long as the server keeps its backup folder. */
+export function withForeignBackups(history: BackupHistory, folder: string): BackupHistory {
+  if (history.foreignBackups?.folder === folder) return history;
+  return { ...history, foreignBackups: { folder, isDismissed: false } };
+}
+
+export function withNoticesDismissed(history: BackupHistory): BackupHistory {
+  const { backups, foreignBackups } = history;
+  return {
+    ...history,
+    backups: backups.map((backup) => (backup.missing === 'reported' ? { ...backup, missing: 'ignored' } : backup)),
+    foreignBackups: foreignBackups && { ...foreignBackups, isDismissed: true },
+  };
+}
+
+/** Completes the arguments of `picl-idp` to a command that the operator can paste. */
+export type FormatCommand = (...parameters: readonly string[]) => string;
+
+export function listNotices(history: BackupHistory, formatCommand: FormatCommand): readonly BackupNotice[] {
+  const { folder, backups, foreignBackups } = history;
+  const dismiss = formatCommand('backup', '--dismiss');
+  const notices: BackupNotice[] = [];
+  if (foreignBackups?.isDismissed === false) {
+    const restore = formatCommand('restore', foreignBackups.folder);
+    const message = `This server had no users, but found backups in ${foreignBackups.folder} that it did not write. Check that its data folder is mounted. If the data is lost, stop the server, run \`${restore}\`, and start it again; docs/self-hosting/backups.md has the steps for a container. If the backups are another server's, run \`${dismiss}\`.`;
+    notices.push({ kind: 'foreign', message, canDismiss: true });
+  }
+  if (backups.some(({ missing }) => missing === 'reported')) {
+    const message = `All earlier backups have vanished from ${folder}. Check that its disk is mounted. If you have removed them yourself, run \`${dismiss}\`.`;
+    notices.push({ kind: 'vanished', message, canDismiss: true });
+  }
+  const newest = presentBackups(history).at(-1);
+  if (newest !== undefined && isIncomplete(newest)) {
+    const message = `The newest backup is incomplete, because some accounts cannot be decrypted. It restores all other users. \`${formatCommand('accounts', 'list')}\` shows the damaged accounts, and docs/self-hosting/backups.md says how to recover them.`;
+    notices.push({ kind: 'incomplete', message, canDismiss: false });
+  }
+  return notices;
+}
