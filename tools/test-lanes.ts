@@ -51,6 +51,7 @@ export const NOT_QUICK = {
     // These try many generated cases, or fill accounts and ports to their limits.
     'test/e2e/interrupted/embedded.test.ts',
     'test/app/box/backups/scheduler.test.ts',
+    'test/app/cli/backup/choosing.test.ts',
     'test/app/platform/main-port.test.ts',
     'test/app/services/dbwriter/restores.test.ts',
     'test/app/services/webhead/fuzz.test.ts',

@@ -1,8 +1,6 @@
 /**
  * Implements `picl-idp restore` for a box (the single-host deployment). The backup is unpacked into a staging folder,
  * validated, and then installed atomically in the data folder.
- * A restore must not revive revoked credentials. If the data folder has intact accounts that are newer than the backup,
- * they are kept. Otherwise the backup's accounts are installed with all sessions and tokens revoked.
  */
 
 import { existsSync, statSync } from 'node:fs';
@@ -12,55 +10,45 @@ import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
 import { isBackupRecorded } from '../../box/archive/listing.ts';
 import {
   ACCOUNTS_NOT_KEPT,
-  BACKUPS_FILE,
   type BackupManifest,
   BackupRefused,
   isOfLocalAccounts,
-  MANIFEST_FILE,
   PLAIN_FOLDERS,
-  USER_LIST_FILE,
 } from '../../box/archive/manifest.ts';
 import {
   ACCOUNTS_FILE,
   DATABASES,
   isLink,
   LOCKS,
-  RECORDS_FILE,
   realPathOf,
   refuseBrokenLink,
   replacementMethod,
 } from '../../box/restore/layout.ts';
 import { findServiceOwner, makeFolder, setOwner } from '../../box/restore/ownership.ts';
-import { completeRestore, discardStaging, replaceData, startStaging, unstage } from '../../box/restore/replacing.ts';
-import { uidAfterRestore } from '../../domain/assignments/least-uid.ts';
-import { MIGRATIONS, openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
-import { toSyncTime } from '../../services/syncstorage/times.ts';
+import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/restore/replacing.ts';
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
-import { recordsGaps } from '../../storage/sqlite-completeness.ts';
+import { askYesNo } from '../ask.ts';
 import { type Output, progressLine } from '../options.ts';
-import {
-  isSameStore,
-  isUsableStore,
-  readLastUid,
-  revokeAllCredentials,
-  skipUidsUpTo,
-  usersWithData,
-} from './accounts.ts';
-import { stageAllowList } from './allow-list.ts';
-import { checkDatabases } from './checking.ts';
-import { checkpointDatabase, immutableUri, isIntact } from './databases.ts';
+import { isUsableStore } from './accounts.ts';
+import { checkCopy, checkDatabases, failuresOf } from './checking.ts';
+import { chooseArchive, type Inspection } from './choosing.ts';
+import { checkpointDatabase } from './databases.ts';
 import { withCleanup } from './files.ts';
-import { chooseKeyring } from './keyrings.ts';
-import { matchCurrentAccounts, usesMysql } from './mysql.ts';
+import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
-import { prepareRestoredRecords } from './records.ts';
-import { type StagedSecrets, stageSecrets } from './secrets.ts';
-import { type ArchiveSource, openSource } from './streams.ts';
-
-const SECURITY_ROLLBACK =
-  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Tell your users.';
-const RETIREMENT_ROLLBACK =
-  'Users who were retired since the backup are no longer retired: run `picl-idp users retire` again.';
+import {
+  type BackupDescription,
+  describeBackup,
+  describeServer,
+  formatReport,
+  type RestoreResult,
+} from './restore-report.ts';
+import { isS3Url } from './s3.ts';
+import { SIGNING_KEYS } from './secrets.ts';
+import { countUsers, isSameServer, readServerId, readServerUrl } from './server.ts';
+import { prepareStaging } from './staging.ts';
+import { type ArchiveSource, openSource, PIPE } from './streams.ts';
 
 interface RestoreOptions {
   readonly data: string;
@@ -68,66 +56,129 @@ interface RestoreOptions {
   readonly mysql?: string | undefined;
   /** Fails instead of installing the backup's accounts. */
   readonly keepAccounts?: boolean | undefined;
+  /** Replaces another server's users without asking. */
+  readonly yes?: boolean | undefined;
 }
 
-export async function restore(file: string, options: RestoreOptions, output: Output): Promise<void> {
-  const { data, json, mysql, keepAccounts } = options;
+interface RestoreContext extends RestoreOptions {
+  /** The data folder's absolute path. */
+  readonly folder: string;
+  readonly output: Output;
+}
+
+/** @param path an archive, or a folder of archives */
+export async function restore(path: string, options: RestoreOptions, output: Output): Promise<void> {
   process.umask(0o077);
-  const folder = resolve(data);
-  const source = await openSource(file);
-  const progress = progressLine({ json });
-  const restored = await restoreInto(folder, { source, progress, mysql, keepAccounts })
+  const folder = resolve(options.data);
+  const context = { ...options, folder, output };
+  const isFolder = path !== PIPE && !isS3Url(path) && statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  // Open a named archive first, so that a mistyped name creates no data folder.
+  let source = isFolder ? undefined : await openSource(path);
+  const restored = await withLockedFolder(folder, async () => {
+    const replacedEarlier = completeRestore(folder);
+    source ??= await openSource(await chooseArchive(resolve(path), (file) => inspectArchive(file, context)));
+    const result = await withUnpacked(source, context, (unpacked) => install(unpacked, context));
+    return { ...result, replaced: [...result.replaced, ...replacedEarlier] };
+  })
     .catch((error: unknown) => {
-      if (error instanceof BackupRefused) throw new Error(`${source.name} cannot be restored`, { cause: error });
+      if (error instanceof BackupRefused) throw new Error(`${source?.name} cannot be restored`, { cause: error });
       throw explainFullDisk(error, folder);
     })
-    .finally(() => {
-      source.stream.destroy();
-      progress.end();
-    });
+    .finally(() => source?.stream.destroy());
   const { folder: _, replaced, hasLocalAccounts: _local, ...fields } = restored;
-  if (json)
+  if (options.json)
     output.log(JSON.stringify({ data: folder, ...fields, replaced: replaced[0] ?? null, allReplaced: replaced }));
   else for (const line of formatReport(restored)) output.log(line);
 }
 
-async function restoreInto(
-  folder: string,
-  {
-    source,
-    progress,
-    mysql,
-    keepAccounts,
-  }: Pick<RestoreOptions, 'mysql' | 'keepAccounts'> & {
-    readonly source: ArchiveSource;
-    readonly progress: ReturnType<typeof progressLine>;
-  },
-): Promise<RestoreResult> {
+async function withLockedFolder<Value>(folder: string, step: () => Promise<Value>): Promise<Value> {
   refuseMissingVolumes(folder);
   makeFolder(folder, findServiceOwner(folder));
   const unlock = lockFolder(folder);
-  try {
-    const replacedEarlier = completeRestore(folder);
-    const discard = () => discardStaging(folder);
-    return await withCleanup(discard, async () => {
-      const staging = startStaging(folder);
-      const onBytes = createProgressReporter(progress, { what: 'unpacked', all: source.size });
-      const manifest = await unpackInto(staging, { source: source.stream, owner: findServiceOwner(folder), onBytes });
-      progress.print('checking');
-      await checkDatabases(staging);
-      for (const name of DATABASES) await checkpointDatabase(join(folder, name));
-      const prepared = await prepare(staging, { folder, contents: manifest, mysql });
-      if (keepAccounts === true && prepared.accounts === 'restored') throw new Error(ACCOUNTS_NOT_KEPT);
-      // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
-      await checkSpaceForMounted(folder, staging);
-      const replaced = [...replaceData(folder, staging), ...replacedEarlier];
-      const hasLocalAccounts = isOfLocalAccounts(manifest);
-      const madeAt = new Date(manifest.madeAt).toISOString();
-      return { folder, madeAt, ...prepared, replaced, hasLocalAccounts };
-    });
-  } finally {
-    unlock();
+  return step().finally(unlock);
+}
+
+interface Unpacked {
+  /** The archive's name, for messages. */
+  readonly file: string;
+  readonly staging: string;
+  readonly manifest: BackupManifest;
+}
+
+/** Unpacks an archive into a staging folder, which is removed afterwards unless `step` has installed it. */
+function withUnpacked<Value>(
+  source: ArchiveSource,
+  { folder, json }: RestoreContext,
+  step: (unpacked: Unpacked) => Promise<Value>,
+): Promise<Value> {
+  const discard = () => discardStaging(folder);
+  return withCleanup(discard, async () => {
+    const staging = startStaging(folder);
+    const progress = progressLine({ json });
+    const onBytes = createProgressReporter(progress, { what: 'unpacked', all: source.size });
+    let manifest: BackupManifest;
+    try {
+      manifest = await unpackInto(staging, { source: source.stream, owner: findServiceOwner(folder), onBytes });
+      progress.print(`checking ${escapeForTerminal(source.name)}`);
+    } finally {
+      progress.end();
+    }
+    return step({ file: source.name, staging, manifest });
+  });
+}
+
+/** Makes the checks of `backup --verify`, but in the data folder, because a container's /tmp is memory. */
+async function inspectArchive(file: string, context: RestoreContext): Promise<Inspection> {
+  return withUnpacked(await openSource(file), context, async ({ staging }) => {
+    const failures = failuresOf(await checkCopy(staging, SIGNING_KEYS));
+    return { users: await countUsers(staging), state: failures.length === 0 ? 'complete' : 'incomplete' };
+  });
+}
+
+async function install({ file, staging, manifest }: Unpacked, context: RestoreContext): Promise<RestoreResult> {
+  const { folder, json, mysql, keepAccounts, output } = context;
+  await checkDatabases(staging);
+  const backup: BackupDescription = {
+    file,
+    // The manifests of older releases lack the id and the number of users.
+    serverId: await readServerId(staging),
+    serverUrl: manifest.serverUrl,
+    madeAt: new Date(manifest.madeAt).toISOString(),
+    users: await countUsers(staging),
+  };
+  if (!json) output.log(describeBackup(backup));
+  for (const name of DATABASES) await checkpointDatabase(join(folder, name));
+  // A folder that lists the backup's id is at least as new as the backup. A folder that was replaced with an older copy
+  // does not list it.
+  const isFolderNewer = await isBackupRecorded(folder, manifest.id);
+  const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
+  const prepared = await prepareStaging(staging, { folder, manifest, mysql, isFolderNewer, isAnotherServer });
+  const warnings = [...prepared.warnings];
+  if (prepared.accounts === 'restored') {
+    if (keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
+    if (isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
   }
+  // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
+  await checkSpaceForMounted(folder, staging);
+  const replaced = replaceData(folder, staging);
+  return { folder, ...backup, ...prepared, warnings, replaced, hasLocalAccounts: isOfLocalAccounts(manifest) };
+}
+
+/**
+ * Asks before another server's backup replaces the folder's users. Scripts have no terminal, and get only a warning.
+ * @returns the warning, if the folder has users
+ */
+async function confirmReplacement({ folder, yes }: RestoreContext): Promise<readonly string[]> {
+  const accountsFile = join(folder, ACCOUNTS_FILE);
+  if (!existsSync(accountsFile)) return [];
+  const users = (await isUsableStore(accountsFile)) ? await countUsers(folder) : 'unknown';
+  if (users === 0) return [];
+  const server = describeServer({ serverId: await readServerId(folder), serverUrl: await readServerUrl(folder) });
+  const owner = `another server: ${server}; users: ${users}`;
+  const mustAsk = process.stdin.isTTY && yes !== true;
+  if (mustAsk && !(await askYesNo(`${folder} belongs to ${owner}. Replace its users and their data?`)))
+    throw new Error('nothing was restored');
+  return [`Warning: ${folder} belonged to ${owner}. Its users and their data were replaced.`];
 }
 
 /**
@@ -173,116 +224,6 @@ function refuseOtherStore(folder: string, notice: string | undefined): void {
     );
 }
 
-interface PreparedRestore extends StagedSecrets {
-  /** `kept`: the folder had newer accounts. `restored`: all users must sign in again. */
-  readonly accounts: 'kept' | 'restored';
-  /** The number of users whose Sync data is not restored because they deleted it after the backup. */
-  readonly usersWithDeletedData: number;
-}
-
-/**
- * Turns the unpacked backup into the files to install. A file is removed from `staging` if the data folder keeps its
- * current version.
- */
-async function prepare(
-  staging: string,
-  {
-    folder,
-    contents: manifest,
-    mysql,
-  }: Pick<RestoreOptions, 'mysql'> & Pick<AccountsChoice, 'folder'> & { readonly contents: BackupManifest },
-): Promise<PreparedRestore> {
-  const now = Date.now();
-  const recordsFile = join(folder, RECORDS_FILE);
-  // A folder that lists the backup's id is at least as new as the backup. A folder that was replaced with an older copy
-  // does not list it.
-  const isFolderNewer = await isBackupRecorded(folder, manifest.id);
-  const isOnMysql = mysql !== undefined || usesMysql(folder) || USER_LIST_FILE in manifest.files;
-  const accounts = isOnMysql
-    ? { keepsAccounts: true, ...(await matchCurrentAccounts({ staging, folder, file: mysql, isFolderNewer })) }
-    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now, manifest });
-  const { keepsAccounts, keepsKeyring, users } = accounts;
-  // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
-  const isFolderCurrent = keepsAccounts && isFolderNewer;
-  const hasLocalAccounts = isOfLocalAccounts(manifest);
-  makeFolder(join(staging, 'secrets'), findServiceOwner(folder));
-  const listWarnings = hasLocalAccounts ? [] : await stageAllowList({ staging, folder, isFolderNewer });
-  const secrets = await stageSecrets({
-    staging,
-    folder,
-    isFolderNewer,
-    keepsAccounts: isFolderCurrent,
-    keepsKeyring,
-    hasLocalAccounts,
-  });
-  // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
-  // database is still replaced too, because those records belong to the old accounts.
-  const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!isFolderCurrent && existsSync(recordsFile));
-  const usersWithDeletedData = hasRecords
-    ? prepareRestoredRecords({
-        file: realPathOf(join(staging, RECORDS_FILE)),
-        newerFile: isFolderNewer && (await isReadable(recordsFile)) ? recordsFile : undefined,
-        keepsAccounts,
-        users,
-        now: toSyncTime(now),
-      })
-    : 0;
-  for (const name of [MANIFEST_FILE, USER_LIST_FILE]) unstage(staging, name);
-  if (keepsAccounts) unstage(staging, ACCOUNTS_FILE);
-  if (isFolderCurrent) unstage(staging, BACKUPS_FILE);
-  const warnings = [...accounts.warnings, ...listWarnings, ...secrets.warnings];
-  return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
-}
-
-interface AccountsChoice {
-  readonly folder: string;
-  readonly isFolderNewer: boolean;
-  /** ms since the epoch */
-  readonly now: number;
-  readonly manifest: BackupManifest;
-}
-
-/**
- * Chooses between the folder's accounts and the backup's. If the backup's are used, revokes their credentials, and skips
- * the Sync uids that may have been assigned since.
- */
-async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, now, manifest }: AccountsChoice) {
-  const accountsFile = join(folder, ACCOUNTS_FILE);
-  const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
-  const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
-  const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
-  const keepsAccounts = keyringChoice.decryptsNewerAccounts;
-  if (!keepsAccounts) {
-    await revokeAllCredentials(stagedAccounts, now);
-    const lastUidOfFolder = (await isUsableStore(accountsFile)) ? readLastUid(accountsFile) : 0;
-    const lastUid = Math.max(readLastUid(stagedAccounts), lastUidOfFolder);
-    skipUidsUpTo(stagedAccounts, uidAfterRestore(lastUid, { backupAt: manifest.madeAt, now }));
-  }
-  const security = isOfLocalAccounts(manifest) ? SECURITY_ROLLBACK : RETIREMENT_ROLLBACK;
-  const rollback = keepsAccounts ? [] : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), security];
-  return {
-    keepsAccounts,
-    keepsKeyring: keyringChoice.from === 'folder',
-    users: usersWithData(keepsAccounts ? accountsFile : immutableUri(stagedAccounts)),
-    warnings: [...rollback, ...keyringChoice.warnings],
-  };
-}
-
-/** Explains why the folder's existing accounts were replaced. */
-function rollbackWarnings(
-  folder: string,
-  { isFolderNewer, hasNewerAccounts }: Record<'isFolderNewer' | 'hasNewerAccounts', boolean>,
-): readonly string[] {
-  if (!existsSync(join(folder, ACCOUNTS_FILE))) return [];
-  const reasonIfNewer = hasNewerAccounts
-    ? 'no keyring can decrypt all of them'
-    : 'they were damaged, created from scratch, or changed by a newer release';
-  const reason = isFolderNewer ? reasonIfNewer : `this backup is not listed in ${join(folder, BACKUPS_FILE)}`;
-  return [
-    `The folder's accounts were replaced, because ${reason}. Sign-ups, password changes and deletions since the backup are undone.`,
-  ];
-}
-
 /**
  * Checks that there is space to keep the old version of each database that is a mount point. Such a file cannot be
  * renamed, so the restore has to copy it aside.
@@ -294,51 +235,4 @@ async function checkSpaceForMounted(folder: string, staging: string): Promise<vo
     folder,
     mounted.reduce((bytes, file) => bytes + statSync(file).size, 0),
   );
-}
-
-/** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
-async function isReadable(file: string): Promise<boolean> {
-  if (!(await isIntact(file)) || recordsGaps(file, MIGRATIONS).length > 0) return false;
-  try {
-    openRecords(file).close();
-    return true;
-  } catch (error) {
-    if (error instanceof RecordsRefused) return false;
-    throw error;
-  }
-}
-
-interface RestoreResult extends PreparedRestore {
-  readonly folder: string;
-  readonly madeAt: string;
-  readonly hasLocalAccounts: boolean;
-  /** The folders that hold the replaced files. */
-  readonly replaced: readonly string[];
-}
-
-function formatReport({ folder, madeAt, replaced, hasLocalAccounts, ...prepared }: RestoreResult): readonly string[] {
-  const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
-  const keptNote = hasLocalAccounts ? 'accounts, passwords and sessions' : 'users';
-  const restoredNote = hasLocalAccounts
-    ? 'All users must sign in again.'
-    : 'Start the box with the same --accounts option as before.';
-  return [
-    accounts === 'kept'
-      ? `${folder} has the Sync data of ${madeAt}. Its newer ${keptNote} were kept.`
-      : `${folder} has all data of ${madeAt}. ${restoredNote}`,
-    ...(usersWithDeletedData === 0
-      ? []
-      : [
-          `Users whose Sync data was not restored because they deleted it after the backup: ${usersWithDeletedData}. Restore into a new folder to recover it.`,
-        ]),
-    ...(lostSecrets.length === 0 ? [] : [`Missing secrets were restored: ${lostSecrets.join(', ')}.`]),
-    ...(oldNodeSecrets.length === 0
-      ? []
-      : [
-          'The storage node secrets come from the backup and may have been revoked since. The box rotates the secret of its built-in storage service. For other nodes, start the box and run:',
-          ...oldNodeSecrets.map((node) => `  npx picl-idp secrets rotate ${node}`),
-        ]),
-    ...warnings,
-    ...replaced.map((path) => `The replaced files are in ${path}: delete it once the service works.`),
-  ];
 }

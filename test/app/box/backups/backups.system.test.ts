@@ -1,6 +1,6 @@
 /** Tests `--backups` on a real box: its child processes, migrations, signals and a small disk. */
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -20,9 +20,12 @@ import { fillCollection } from '../../../../tools/bench/storage/fill-records.ts'
 import { runStart, startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { descendantProcesses, signalProcess } from '../../../../tools/rigs/processes.ts';
 import { stopProcess } from '../../../../tools/service-process.ts';
-import { fileOf, unpack, usersOf } from '../../../releases/released.ts';
+import { fileOf, releasesWith, unpack, usersOf } from '../../../releases/released.ts';
 import { findAccount } from '../../../releases/users.ts';
+import { revealToken, signInAsAdmin } from '../../../support/admin.ts';
+import { damageOneAccount } from '../../../support/cli/backups.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
+import { stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 
@@ -54,6 +57,11 @@ const untilLogged = (text: string) => until(text, () => box.logs().includes(text
 const heartbeat = async () => (await fetch(`${box.accountsUrl}/__heartbeat__`)).status;
 const isRunning = (pid: number) =>
   existsSync(`/proc/${pid}`) && !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+
+async function monitor(): Promise<string> {
+  const response = await fetch(`${box.accountsUrl}/__backups__`);
+  return `${response.status} ${await response.text()}`;
+}
 
 async function backupMetrics(port: number): Promise<Record<string, number>> {
   const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
@@ -89,35 +97,96 @@ async function suspendBackup(boxPid: number, parent = folder): Promise<number> {
 test.each([
   ['one process', []],
   ['separate processes', ['--separate-processes']],
-])('in %s, a new box writes a private backup after its start, and reports it', async (_form, parameters) => {
-  const { port } = await findPorts({ port: 0 });
-  await start([...parameters, '--metrics-port', String(port)]);
-  await untilLogged(WRITTEN);
-  const names = readdirSync(folder);
-  expect(names).toEqual([expect.stringMatching(/^picl-idp-\d{4}-\d\d-\d\dT\d{6}Z-[0-9a-f]{8}\.tar\.gz$/)]);
-  expect([folder, join(folder, names[0] ?? '')].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600]);
-  const madeAt = Date.parse(names[0]?.replace(/picl-idp-(.*T..)(..)(..Z).*/, '$1:$2:$3') ?? '');
-  expect(await backupMetrics(port)).toEqual({ last_success_timestamp_seconds: madeAt / 1000, failed: 0, overdue: 0 });
-});
+])(
+  'in %s, a new box writes a private backup after its start, and reports it and its loss',
+  async (_form, parameters) => {
+    const { port } = await findPorts({ port: 0 });
+    await start([...parameters, '--metrics-port', String(port)]);
+    await untilLogged(WRITTEN);
+    const names = readdirSync(folder);
+    expect(names).toEqual([expect.stringMatching(/^picl-idp-\d{4}-\d\d-\d\dT\d{6}Z-127-0-0-1-[0-9a-f]{8}\.tar\.gz$/)]);
+    expect([folder, join(folder, names[0] ?? '')].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600]);
+    const madeAt = Date.parse(names[0]?.replace(/picl-idp-(.*T..)(..)(..Z).*/, '$1:$2:$3') ?? '');
+    expect(await backupMetrics(port)).toEqual({
+      last_success_timestamp_seconds: madeAt / 1000,
+      failed: 0,
+      overdue: 0,
+      problem: 0,
+    });
+    expect(await monitor()).toBe('200 {}');
 
-test('release 107c95a restores a scheduled backup, and starts on the folder that wrote it', async () => {
-  unpack(fileOf('107c95a', 'data.tar.gz'), root);
+    rmSync(join(folder, names[0] ?? ''));
+    await until('a failing monitor', async () => (await monitor()) === '503 {}');
+    expect(await backupMetrics(port)).toMatchObject({ problem: 1 });
+    expect(await heartbeat()).toBe(200);
+    await piclIdp(['backup', '--dismiss', '--data', dataFolder]);
+    await until('a passing monitor', async () => (await monitor()) === '200 {}');
+  },
+);
+
+test.each(releasesWith('box.tar.gz'))(
+  '%s restores a new backup, and starts on the folder that wrote it',
+  async (release) => {
+    unpack(fileOf(release, 'data.tar.gz'), root);
+    await start();
+    await untilLogged(WRITTEN);
+    await box.stop({ keepData: true });
+    const programs = tempDir();
+    for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf(release, archive), programs);
+    const program = join(programs, 'picl-idp.js');
+    const restored = join(root, 'restored');
+    const [name = ''] = readdirSync(folder);
+    expect(await piclIdp(['restore', join(folder, name), '--data', restored], {}, program)).toMatchObject({ code: 0 });
+
+    const [user = { email: '', password: '', kB: '' }] = usersOf(release).filter(({ kB }) => kB !== undefined);
+    for (const data of [restored, dataFolder]) {
+      await using running = spawnBox([process.execPath, program, 'start', ...PORTS, '--no-mail', '--data', data]);
+      const client = createAccountsClient({ url: await running.url() });
+      expect((await findAccount(client, user)).kB).toBe(user.kB);
+    }
+  },
+);
+
+test('a597e2b keeps using the history, and its admin token survives the next upgrade', async () => {
+  unpack(fileOf('a597e2b', 'data.tar.gz'), root);
   await start();
   await untilLogged(WRITTEN);
   await box.stop({ keepData: true });
   const programs = tempDir();
-  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('107c95a', archive), programs);
-  const program = join(programs, 'picl-idp.js');
-  const restored = join(root, 'restored');
-  const [name = ''] = readdirSync(folder);
-  expect(await piclIdp(['restore', join(folder, name), '--data', restored], {}, program)).toMatchObject({ code: 0 });
+  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('a597e2b', archive), programs);
+  const command = [process.execPath, join(programs, 'picl-idp.js'), 'start'] as const;
+  box = await startBox({ command, dataFolder, parameters: ['--backups', folder, '--admin', '--no-mail'] });
+  const token = await revealToken(box);
+  const lastName = async () => (await (await signInAsAdmin(box, token)).call('status')).body.backups.last.name;
+  expect([await lastName()]).toEqual(readdirSync(folder));
+  await box.stop({ keepData: true });
+  await start(['--admin']);
+  expect([await lastName()]).toEqual(readdirSync(folder));
+});
 
-  const [user = { email: '', password: '', kB: '' }] = usersOf('107c95a').filter(({ kB }) => kB !== undefined);
-  for (const data of [restored, dataFolder]) {
-    await using running = spawnBox([process.execPath, program, 'start', ...PORTS, '--no-mail', '--data', data]);
-    const client = createAccountsClient({ url: await running.url() });
-    expect((await findAccount(client, user)).kB).toBe(user.kB);
-  }
+test('a damaged account stops neither a migration nor its backup, which is reported', async () => {
+  unpack(fileOf(OLD_RELEASE, 'data.tar.gz'), root);
+  damageOneAccount(stoppedBoxAt(dataFolder));
+  await start();
+  expect(readdirSync(folder)).toEqual([expect.stringMatching(/-incomplete-before-migration\.tar\.gz$/)]);
+  expect(box.printed()).toMatch(/^backups The newest backup is incomplete/m);
+  expect([await monitor(), await heartbeat()]).toEqual(['503 {}', 200]);
+});
+
+test("on a terminal, restore asks before it replaces another server's users, and otherwise it warns", async () => {
+  const restore = ['restore', fileOf('a597e2b', 'nightly'), '--data', dataFolder];
+  const line = [process.execPath, 'cli/picl-idp.ts', ...restore].join(' ');
+  const reply = (input: string) => spawnSync('script', ['-qec', line, '/dev/null'], { input, encoding: 'utf8' });
+  const uids = () => stoppedBoxAt(dataFolder).rows('SELECT uid FROM accounts');
+  unpack(fileOf('107c95a', 'data.tar.gz'), root);
+  const before = uids();
+  expect(reply('n\n')).toMatchObject({ status: 1, stdout: expect.stringMatching(/Users: +12.*Replace its users/s) });
+  expect(uids()).toEqual(before);
+  expect(reply('y\n').status).toBe(0);
+  expect(uids()).not.toEqual(before);
+  const { stdout } = await piclIdp(['restore', fileOf('107c95a', 'backup.tar.gz'), '--data', dataFolder]);
+  expect(stdout).toContain('belonged to another server');
+  expect(uids()).toEqual(before);
 });
 
 test('a backup of the old schemas precedes their migration, and the next start makes none', async () => {
@@ -173,7 +242,8 @@ test('a killed backup leaves nothing, and fails the metric but not the heartbeat
   signalProcess(pid, 'SIGKILL');
   await untilLogged('the backup process was ended by SIGKILL');
   expect(readdirSync(folder)).toEqual([]);
-  expect(await backupMetrics(port)).toEqual({ last_success_timestamp_seconds: 0, failed: 1, overdue: 0 });
+  expect(await backupMetrics(port)).toEqual({ last_success_timestamp_seconds: 0, failed: 1, overdue: 0, problem: 1 });
+  expect(await monitor()).toBe('503 {}');
   expect(await heartbeat()).toBe(200);
 });
 

@@ -1,0 +1,113 @@
+/** Chooses the archive for `picl-idp restore FOLDER`. If the choice could lose data, it is left to the operator. */
+
+import { readEntry } from '../../box/archive/archive.ts';
+import { type ListedArchive, listArchives, type UnreadableArchive } from '../../box/archive/listing.ts';
+import { BACKUPS_FILE, BackupRefused } from '../../box/archive/manifest.ts';
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { tableLines } from '../table-lines.ts';
+import { describeServer } from './restore-report.ts';
+
+export interface Inspection {
+  /** Undefined if it is unknown. */
+  readonly users: number | undefined;
+  readonly state: 'complete' | 'incomplete' | 'unusable';
+  /** Why it is unusable. */
+  readonly reason?: string;
+}
+
+/** Unpacks and checks an archive. @throws BackupRefused */
+type Inspect = (file: string) => Promise<Inspection>;
+
+interface Choice extends ListedArchive, Inspection {}
+
+interface OrderedArchive extends ListedArchive {
+  /** The ids of the other archives in the folder that were made earlier from the same data. */
+  readonly earlierIds: ReadonlySet<string>;
+}
+
+/**
+ * @returns the newest complete backup that has users
+ * @throws Error that lists the choices, if there is no such backup, a worse one is newer, or several servers have one
+ */
+export async function chooseArchive(folder: string, inspect: Inspect): Promise<string> {
+  const { archives, unreadable } = await listArchives(folder);
+  const ordered = await sortNewestFirst(archives);
+  const choicesByServer: (readonly Choice[])[] = [];
+  for (const group of Map.groupBy(ordered, (archive) => serverIdOf(archive, ordered)).values()) {
+    const found = await findChoices(group, inspect);
+    if (found.length > 0) choicesByServer.push(found);
+  }
+  const choices = choicesByServer.flat();
+  const [newest] = choices;
+  const newerUnreadable = unreadable.filter(({ modifiedAt }) => modifiedAt > (newest?.manifest.madeAt ?? 0));
+  const refusal = (reason: string) =>
+    new Error(
+      `nothing was restored, because ${reason}. Name one of these files instead:\n${formatChoices(choices, newerUnreadable)}`,
+    );
+  if (choicesByServer.length > 1) throw refusal(`${folder} has backups of several servers`);
+  if (newerUnreadable.length > 0) throw refusal(`the newest backup in ${folder} cannot be read`);
+  if (newest === undefined)
+    throw new Error(
+      archives.length === 0
+        ? `${folder} has no backup (*.tar.gz): check that its disk is mounted, or name a file`
+        : `no backup in ${folder} has any users: name a file to restore it anyway`,
+    );
+  if (newest.state !== 'complete') throw refusal(`the newest backup in ${folder} is ${newest.state}`);
+  return newest.file;
+}
+
+/** Sorts by time, unless an archive's list of earlier backups shows that the clock was wrong. */
+async function sortNewestFirst(archives: readonly ListedArchive[]): Promise<readonly OrderedArchive[]> {
+  const ids = new Set(archives.map(({ manifest }) => manifest.id));
+  const sorted: OrderedArchive[] = [];
+  for (const archive of archives.toSorted((one, other) => other.manifest.madeAt - one.manifest.madeAt)) {
+    // The inspection reports an archive that is damaged here.
+    const list = await readEntry(archive.file, BACKUPS_FILE).catch(() => '');
+    const earlierIds = new Set(list.split('\n').filter((id) => ids.has(id) && id !== archive.manifest.id));
+    const firstEarlier = sorted.findIndex(({ manifest }) => earlierIds.has(manifest.id));
+    sorted.splice(firstEarlier === -1 ? sorted.length : firstEarlier, 0, { ...archive, earlierIds });
+  }
+  return sorted;
+}
+
+/** Archives without an id form one group, unless a later backup lists them. An upgrade thus adds no second server. */
+function serverIdOf({ manifest }: ListedArchive, all: readonly OrderedArchive[]): string | undefined {
+  if (manifest.serverId !== undefined) return manifest.serverId;
+  const later = all.find((other) => other.manifest.serverId !== undefined && other.earlierIds.has(manifest.id));
+  return later?.manifest.serverId;
+}
+
+/** Returns one server's newest complete backup that has users, preceded by the newer ones that are not complete. */
+async function findChoices(newestFirst: readonly ListedArchive[], inspect: Inspect): Promise<readonly Choice[]> {
+  const choices: Choice[] = [];
+  for (const archive of newestFirst.filter(({ manifest }) => manifest.users !== 0)) {
+    const inspection = await assess(archive, inspect);
+    if (inspection.users === 0) continue;
+    choices.push({ ...archive, ...inspection });
+    if (inspection.state === 'complete') break;
+  }
+  return choices;
+}
+
+async function assess({ file, manifest }: ListedArchive, inspect: Inspect): Promise<Inspection> {
+  const { users, isIncomplete } = manifest;
+  if (isIncomplete === true) return { users, state: 'incomplete' };
+  try {
+    return await inspect(file);
+  } catch (error) {
+    if (!(error instanceof BackupRefused)) throw error;
+    return { users, state: 'unusable', reason: error.message };
+  }
+}
+
+function formatChoices(choices: readonly Choice[], unreadable: readonly UnreadableArchive[]): string {
+  const rows = choices.map(({ file, manifest, users, state, reason }) => [
+    file,
+    describeServer(manifest),
+    new Date(manifest.madeAt).toISOString(),
+    String(users ?? '?'),
+    reason === undefined ? state : `${state}: ${reason}`,
+  ]);
+  for (const { file, reason } of unreadable) rows.push([file, '?', '?', '?', `unusable: ${reason}`]);
+  return escapeForTerminal(tableLines(['file', 'server', 'time', 'users', 'state'], rows).join('\n'));
+}

@@ -1,0 +1,63 @@
+/** What `picl-idp restore` prints. */
+
+import type { BackupManifest } from '../../box/archive/manifest.ts';
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import type { PreparedRestore } from './staging.ts';
+
+type Server = Pick<BackupManifest, 'serverId' | 'serverUrl'>;
+
+export function describeServer({ serverId, serverUrl }: Server): string {
+  const url = escapeForTerminal(serverUrl ?? 'URL not recorded');
+  return serverId === undefined ? url : `${url} (id ${serverId})`;
+}
+
+export interface BackupDescription extends Server {
+  readonly file: string;
+  readonly madeAt: string;
+  readonly users: number;
+}
+
+export function describeBackup(backup: BackupDescription): string {
+  const { file, madeAt, users } = backup;
+  return `Restoring ${escapeForTerminal(file)}\n  Server: ${describeServer(backup)}\n  Time:   ${madeAt}\n  Users:  ${users}`;
+}
+
+export interface RestoreResult extends PreparedRestore, BackupDescription {
+  readonly folder: string;
+  readonly hasLocalAccounts: boolean;
+  /** The folders that hold the replaced files. */
+  readonly replaced: readonly string[];
+}
+
+export function formatReport({
+  folder,
+  madeAt,
+  replaced,
+  hasLocalAccounts,
+  ...prepared
+}: RestoreResult): readonly string[] {
+  const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
+  const keptNote = hasLocalAccounts ? 'accounts, passwords and sessions' : 'users';
+  const restoredNote = hasLocalAccounts
+    ? 'All users must sign in again.'
+    : 'Start the box with the same --accounts option as before.';
+  return [
+    accounts === 'kept'
+      ? `${folder} has the Sync data of ${madeAt}. Its newer ${keptNote} were kept.`
+      : `${folder} has all data of ${madeAt}. ${restoredNote}`,
+    ...(usersWithDeletedData === 0
+      ? []
+      : [
+          `Users whose Sync data was not restored because they deleted it after the backup: ${usersWithDeletedData}. Restore into a new folder to recover it.`,
+        ]),
+    ...(lostSecrets.length === 0 ? [] : [`Missing secrets were restored: ${lostSecrets.join(', ')}.`]),
+    ...(oldNodeSecrets.length === 0
+      ? []
+      : [
+          'The storage node secrets come from the backup and may have been revoked since. The box rotates the secret of its built-in storage service. For other nodes, start the box and run:',
+          ...oldNodeSecrets.map((node) => `  npx picl-idp secrets rotate ${node}`),
+        ]),
+    ...warnings,
+    ...replaced.map((path) => `The replaced files are in ${path}: delete it once the service works.`),
+  ];
+}
