@@ -14,6 +14,7 @@ packages=(
   iproute2 # network namespaces for Cassandra nodes and for tests that bind the HTTP ports
   maven # downloads Cassandra, which Debian does not package
   nginx # the container is tested behind an existing proxy
+  ntfs-3g # backups are tested on a file system without Unix modes
   openjdk-17-jre-headless # the newest Java that Cassandra supports
   xfsprogs # volume tests create a real file system
   openssl # instances generate their own certificates

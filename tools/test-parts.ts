@@ -93,7 +93,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/cli/logs-session.system.test.ts',
       'test/docs/**',
       'test/e2e/chaos/{kill-one-process,neighbours}.system.test.ts',
-      'test/e2e/firefox/{admin,behind-nginx,external-accounts,moving-profile}.system.test.ts',
+      'test/e2e/firefox/{admin,behind-nginx,external-accounts,lost-disk,moving-profile}.system.test.ts',
       'test/e2e/logs/**',
       'test/e2e/pages/{admin,connect,states}.system.test.ts',
       'test/releases/firefox.system.test.ts',
