@@ -143,8 +143,10 @@ export async function startWorkload(url: string, { renamers }: { renamers: numbe
       }
       for (const sessionToken of revoked)
         await expect(reader.emailStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
-      for (const { token, ids } of uploaders)
-        expect((await callStorageNode(token, { path: '/storage/tabs' })).body).toEqual(expect.arrayContaining(ids));
+      for (const { token, ids } of uploaders) {
+        const stored = new Set(Object.values((await callStorageNode(token, { path: '/storage/tabs' })).body));
+        expect(ids.filter((id) => !stored.has(id))).toEqual([]);
+      }
     },
   };
 }
