@@ -38,9 +38,10 @@ function mountDisk(mountPoint: string, cleanup: AsyncDisposableStack): void {
   const dataFolder = join(root, 'data');
   const backups = join(root, 'usb disk/backups');
   mountDisk(join(root, 'usb disk'), cleanup);
-  const { port } = await findPorts({ port: 0 });
+  const ports = await findPorts({ '--port': 0, '--token-port': 0, '--storage-port': 0 });
+  const portOptions = Object.entries(ports).flat().map(String);
   const start = (...options: readonly string[]) =>
-    startBox({ dataFolder, parameters: ['--port', String(port), '--admin', ...options] });
+    startBox({ dataFolder, parameters: [...portOptions, '--admin', ...options] });
   let box = await start();
   cleanup.defer(async () => void (await box.stop()));
 
