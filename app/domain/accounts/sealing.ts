@@ -106,6 +106,8 @@ export function openWithKeyring(
   sealed: string,
   { keyring, context }: { keyring: SealingKeyring; context: string },
 ): Buffer {
+  // In a damaged SQLite row, a column can have any type.
+  if (typeof sealed !== 'string') throw new SealBroken('the encrypted value is not text');
   const [keyId = '', hex = ''] = sealed.split('.', 2);
   const key = keyring.keys.get(keyId);
   if (key === undefined) throw new SealBroken('the value was encrypted with a key that is not in this keyring');

@@ -278,6 +278,13 @@ describe('on the folders of a597e2b', () => {
     expect(await noticesOf(scheduler)).toEqual([]);
   });
 
+  test('an encrypted value of another type counts as a damaged account', async () => {
+    box.rows(
+      'UPDATE accounts SET sealedSecrets = CAST(sealedSecrets AS BLOB) WHERE uid = (SELECT min(uid) FROM accounts)',
+    );
+    expect(await backUp(await start(), '2027-01-02T12:00')).toMatch(/-incomplete\.tar\.gz$/);
+  });
+
   test('a keyring that opens no account fails the backup', async () => {
     box.rows("UPDATE accounts SET sealedSecrets = 'x'");
     const scheduler = await start();
