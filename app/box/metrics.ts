@@ -80,7 +80,7 @@ async function measureStorage({ dataFolder, databases }: MetricsOptions): Promis
 
 async function measureBackups({ backups }: MetricsOptions): Promise<ReadonlyMap<string, number>> {
   if (backups === undefined) return new Map();
-  const status = await backups.currentStatus();
+  const status = await backups.refreshStatus();
   const { last, failure, isOverdue, notices } = status;
   return new Map([
     [BACKUP_TIME_METRIC, Math.floor((last?.madeAt ?? 0) / 1000)],

@@ -74,7 +74,7 @@ export async function startServices(context: StartContext): Promise<Started> {
   if (backups !== undefined) children.push(backups);
   const { cassandra, mysql } = await prepareDatabase(context, { children, shutdown }, backups);
   if (config.BOX_ACCOUNTS !== undefined) await openAccessFiles(config.BOX_DATA_FOLDER, signUpPolicyOf(config));
-  if (backups !== undefined && !(await hasUsers(context, mysql))) await backups.checkForForeignBackups();
+  if (backups !== undefined && !(await hasEverHadUsers(context, mysql))) await backups.checkForForeignBackups();
 
   const highestUid = readHighestUid(data.recordsFile);
   const plan = planBox(config, { ports, data, release, cassandra, mysql, certificate, highestUid });
@@ -142,7 +142,8 @@ async function prepareDatabase(
   }
 }
 
-async function hasUsers({ config, data }: StartContext, mysql: StartedMysql | undefined): Promise<boolean> {
+/** Deleted accounts count too, because they show that the data folder was not lost. */
+async function hasEverHadUsers({ config, data }: StartContext, mysql: StartedMysql | undefined): Promise<boolean> {
   const contents = mysql?.contents ?? readFolderContents(data);
   return contents === 'used' || (await hasAllowedUsers(config.BOX_DATA_FOLDER));
 }

@@ -44,7 +44,7 @@ export interface BackupStatus {
   readonly isRunning: boolean;
   /** The newest verified backup. */
   readonly last?: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
-  /** Set if the latest attempt failed. */
+  /** Set if the latest attempt failed, or if the folder cannot be checked. */
   readonly failure?: { readonly at: number; readonly reason: string } | undefined;
   /** Set if the latest successful attempt wrote nothing, because the server had no users. */
   readonly skippedAt?: number | undefined;

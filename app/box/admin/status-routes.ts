@@ -43,7 +43,7 @@ export function registerStatusRoutes(api: FastifyInstance, options: StatusRouteO
       checkHealth(),
       measureDisk(folder).catch(() => null),
       listNodes(writer).catch(() => null),
-      backups?.currentStatus() ?? null,
+      backups?.refreshStatus() ?? null,
     ]);
     return { version, checks: results.map(withFix), disk, nodes, backups: backupStatus };
   });

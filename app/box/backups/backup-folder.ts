@@ -90,7 +90,8 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     const name = chooseName({ ...manifest, madeAt, isBeforeMigration: pendingMigrations !== undefined }, takenNames);
     const steadyAt = nextSteadyTime(history.backups.at(-1), madeAt, uptime);
     const backup = { ...request, name, steadyAt, bytes: (await lstat(file)).size };
-    // Record it first, so that a crash never leaves a file that nothing would delete.
+    // Record it first, so that a crash never leaves a file that nothing would delete. It counts as missing until
+    // `refresh` finds it.
     await update((current) => ({ ...current, backups: [...current.backups, { ...backup, missing: 'ignored' }] }));
     chownFromRoot(file, ownerOfFolder(folder));
     await rename(file, join(folder, name));

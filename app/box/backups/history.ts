@@ -21,8 +21,8 @@ const backupSchema = z.object({
   pendingMigrations: z.string().optional(),
   steadyAt: z.int().optional(),
   uptime: z.object({ bootId: z.string(), ms: z.int() }).optional(),
-  /** Set while the file is not in the folder. It is `reported` if all backups vanished together. */
-  missing: z.enum(['reported', 'ignored']).optional(),
+  /** Set while the file is not in the folder. Only `vanished` is a problem: all backups went together. */
+  missing: z.enum(['vanished', 'ignored']).optional(),
 });
 export type WrittenBackup = Readonly<z.infer<typeof backupSchema>>;
 

@@ -13,7 +13,7 @@ export function hasProblem({ failure, isOverdue, notices }: BackupStatus): boole
 }
 
 export function createBackupMonitor(backups: BackupScheduler): RequestListener {
-  const readStatus = cachedCall(CACHE_OPTIONS, () => backups.currentStatus());
+  const readStatus = cachedCall(CACHE_OPTIONS, () => backups.refreshStatus());
   return async (_request, response) => {
     const isFailing = await readStatus().then(hasProblem, () => true);
     response.writeHead(isFailing ? 503 : 200, { 'content-type': 'application/json', 'cache-control': 'no-store' });

@@ -20,13 +20,13 @@ export function presentBackups({ backups }: BackupHistory): readonly WrittenBack
  */
 export function withPresence(history: BackupHistory, folder: string, presentNames: ReadonlySet<string>): BackupHistory {
   const isPresent = ({ name }: WrittenBackup) => presentNames.has(name);
-  const reported = history.backups.filter(({ missing }) => missing === 'reported');
+  const reported = history.backups.filter(({ missing }) => missing === 'vanished');
   const expected = reported.length > 0 ? reported : presentBackups(history);
   // An operator who names another folder expects no backups there.
   const vanished = history.folder === folder && !expected.some(isPresent) ? expected : [];
   const backups = history.backups.map((backup): WrittenBackup => {
     if (isPresent(backup)) return { ...backup, missing: undefined };
-    return { ...backup, missing: vanished.includes(backup) ? 'reported' : 'ignored' };
+    return { ...backup, missing: vanished.includes(backup) ? 'vanished' : 'ignored' };
   });
   const forgotten = backups.filter(({ missing }) => missing === 'ignored').slice(0, -MISSING_MAX);
   return {
@@ -46,7 +46,7 @@ export function withNoticesDismissed(history: BackupHistory): BackupHistory {
   const { backups, foreignBackups } = history;
   return {
     ...history,
-    backups: backups.map((backup) => (backup.missing === 'reported' ? { ...backup, missing: 'ignored' } : backup)),
+    backups: backups.map((backup) => (backup.missing === 'vanished' ? { ...backup, missing: 'ignored' } : backup)),
     foreignBackups: foreignBackups && { ...foreignBackups, isDismissed: true },
   };
 }
@@ -63,7 +63,7 @@ export function listNotices(history: BackupHistory, formatCommand: FormatCommand
     const message = `This server had no users, but found backups in ${foreignBackups.folder} that it did not write. Check that its data folder is mounted. If the data is lost, stop the server, run \`${restore}\`, and start it again; docs/self-hosting/backups.md has the steps for a container. If the backups are another server's, run \`${dismiss}\`.`;
     notices.push({ kind: 'foreign', message, canDismiss: true });
   }
-  if (backups.some(({ missing }) => missing === 'reported')) {
+  if (backups.some(({ missing }) => missing === 'vanished')) {
     const message = `All earlier backups have vanished from ${folder}. Check that its disk is mounted. If you have removed them yourself, run \`${dismiss}\`.`;
     notices.push({ kind: 'vanished', message, canDismiss: true });
   }

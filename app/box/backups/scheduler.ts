@@ -1,6 +1,6 @@
 /** Runs the backups of a box (the single-host deployment): every night, on request, and before a migration. */
 
-import { singleFlight } from '../../platform/bounded-calls.ts';
+import { singleFlight, withTimeout } from '../../platform/bounded-calls.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
 import { explain } from '../../platform/explain.ts';
 import { describeFileError, isFileError } from '../../platform/file-errors.ts';
@@ -22,11 +22,13 @@ const OVERDUE_AFTER_MS = 26 * HOUR_MS;
 const TIMEOUT_MS = 6 * HOUR_MS;
 /** How long a status waits for the folder, whose disk may be asleep. It is below the timeout of a metrics scrape. */
 const REFRESH_TIMEOUT_MS = 3000;
+/** Long enough for a sleeping disk to spin up. */
+const UNRESPONSIVE_AFTER_MS = 45_000;
 
 export interface BackupScheduler extends Stoppable {
   status(): BackupStatus;
   /** Looks at the folder first. The schedule does so only for a backup, which lets the folder's disk sleep. */
-  currentStatus(): Promise<BackupStatus>;
+  refreshStatus(): Promise<BackupStatus>;
   dismissNotices(): Promise<void>;
   /** Starts a backup, unless one is running, and returns at once; `status().isRunning` is then true. */
   backUpNow(): void;
@@ -65,7 +67,8 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
   let timer: NodeJS.Timeout | undefined;
   let wasOverdue = false;
   let skippedAt: number | undefined;
-  let refreshing: Promise<void> | undefined;
+  let refreshing = Promise.resolve();
+  let refreshFailure: BackupStatus['failure'];
   let loggedNotices: readonly string[] = [];
 
   const logNewNotices = () => {
@@ -75,8 +78,19 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
   };
 
   const refresh = singleFlight(REFRESH_TIMEOUT_MS, () => {
-    // A folder or a history that stays unusable fails the next backup, which reports the reason.
-    refreshing = folder.refresh().then(logNewNotices, () => undefined);
+    const done = folder.refresh().then(
+      () => {
+        refreshFailure = undefined;
+        logNewNotices();
+      },
+      (error: unknown) => {
+        refreshFailure = { at: now(), reason: describeFailure(error) };
+      },
+    );
+    const hangTimer = setTimeout(() => {
+      refreshFailure = { at: now(), reason: `${folder.path} does not respond: check its disk or share` };
+    }, UNRESPONSIVE_AFTER_MS);
+    refreshing = done.finally(() => clearTimeout(hangTimer));
     return refreshing;
   });
 
@@ -85,7 +99,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
     const timeoutTimer = setTimeout(() => timeout.abort(new Error('it did not finish in six hours')), TIMEOUT_MS);
     try {
       const signal = AbortSignal.any([stopping.signal, timeout.signal]);
-      await refreshing;
+      await withTimeout(refreshing, UNRESPONSIVE_AFTER_MS);
       const backup = await folder.add({ madeAt: now(), uptime: uptime(), pendingMigrations }, signal);
       failure = undefined;
       skippedAt = backup === undefined ? now() : undefined;
@@ -119,7 +133,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       folder: folder.path,
       isRunning: running !== undefined,
       last: last && { name: last.name, madeAt: last.madeAt, bytes: last.bytes },
-      failure,
+      failure: refreshFailure ?? failure,
       skippedAt,
       isOverdue: Math.abs(time - (succeededAt ?? startedAt)) > OVERDUE_AFTER_MS,
       nextAt: nextAttemptAt(time, { madeAt: succeededAt, failedAt: failure?.at }),
@@ -143,7 +157,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
 
   return {
     status,
-    currentStatus: async () => {
+    refreshStatus: async () => {
       if (running === undefined) await refresh().catch(() => undefined);
       return status();
     },

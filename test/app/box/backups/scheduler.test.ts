@@ -21,6 +21,7 @@ import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { fileOf, unpack } from '../../../releases/released.ts';
 import { ANAS, command, damageOneAccount, fillRecords, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, makeUnrelatedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
+import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 
@@ -35,7 +36,7 @@ let schedulers: StartingScheduler[];
 
 const at = (localTime: string) => new Date(localTime).getTime();
 const noticesOf = async (scheduler: StartingScheduler) =>
-  (await scheduler.currentStatus()).notices.map(({ kind }) => kind);
+  (await scheduler.refreshStatus()).notices.map(({ kind }) => kind);
 const files = () => readdirSync(folder).sort();
 
 beforeEach(async () => {
@@ -54,12 +55,12 @@ const writeArchive: BackupFolderOptions['writeArchive'] = async ({ dataFolder, f
   await command('backup', '--allow-damaged-accounts', '--verify', file);
 };
 
-async function start(changes: Partial<BackupFolderOptions> = {}): Promise<StartingScheduler> {
+async function start(changes: Partial<BackupFolderOptions> = {}, overrides = {}): Promise<StartingScheduler> {
   const log = createLogger({ service: 'box', write: (line) => logged.push(JSON.parse(line).msg) });
   const options = { folder, dataFolder: box.folder, retention: { days: 1, weeks: 0 }, writeArchive, log, ...changes };
   const backups = await openBackupFolder(options);
   const scheduler = createScheduler({
-    folder: backups,
+    folder: { ...backups, ...overrides },
     omissions: [],
     log,
     formatCommand: (...parameters) => parameters.join(' '),
@@ -228,6 +229,20 @@ test("a manual backup does not report the server's record as left out", async ()
   await backUp(await start(), '2027-03-01T12:00');
   const { stdout } = await command('backup', '--json', '--data', box.folder, join(root, 'manual.tar.gz'));
   expect(JSON.parse(stdout).leftOut).toEqual([]);
+});
+
+test('a folder that does not respond is a failure until it does', async () => {
+  const response = Promise.withResolvers<void>();
+  const scheduler = await start({}, { refresh: () => response.promise });
+  await withFakeTimers(async (advance) => {
+    const status = scheduler.refreshStatus();
+    await advance(5000);
+    expect((await status).failure).toBeUndefined();
+    await advance(60_000);
+    expect(scheduler.status().failure?.reason).toBe(`${folder} does not respond: check its disk or share`);
+  });
+  response.resolve();
+  expect((await scheduler.refreshStatus()).failure).toBeUndefined();
 });
 
 test('warns once if the file system lets others read the archives', async () => {
