@@ -44,10 +44,7 @@ function selectKept<Backup extends DatedBackup>(backups: readonly Backup[], rete
 /** Selects the first backup of each recent day, the first of each week before those, and the newest extra ones. */
 function selectRecent<Backup extends DatedBackup>(backups: readonly Backup[], retention: Retention): Backup[] {
   const firstOfDays = firstOfEach(backups, dayOf);
-  const [previousDay = 0, latestDay = 0] = firstOfDays.slice(-2).map(dayOf);
-  // A gap may be a wrong clock after a reboot, so the day after it displaces nothing until another day follows.
-  const isAfterGap = Math.abs(latestDay - previousDay) > 1;
-  const daily = lastOf(firstOfDays, retention.days + (isAfterGap ? 1 : 0));
+  const daily = lastOf(firstOfDays, retention.days);
   const olderWeeks = firstOfEach(firstOfDays, weekOf).filter((backup) => !daily.includes(backup));
   const keptDays = new Set(daily.map(dayOf));
   const extras = backups.filter((backup) => keptDays.has(dayOf(backup)) && !daily.includes(backup));

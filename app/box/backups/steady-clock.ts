@@ -52,5 +52,7 @@ export function nextSteadyTime(previous: BackupTimes | undefined, madeAt: number
   if (previous.uptime?.bootId === current.bootId && previous.uptime.ms <= current.ms)
     return steadyTimeOf(previous) + current.ms - previous.uptime.ms;
   const gapMs = madeAt - previous.madeAt;
-  return steadyTimeOf(previous) + (gapMs > 0 && gapMs <= GAP_MS_MAX ? gapMs : 0);
+  if (gapMs < 0 || gapMs > GAP_MS_MAX) return steadyTimeOf(previous);
+  // Even a plausible gap may be wrong, so each reboot can expire at most one day.
+  return steadyTimeOf(previous) + Math.min(gapMs, DAY_MS);
 }

@@ -76,6 +76,12 @@ test('a clock that gains a day every minute deletes nothing of the history', () 
   expect(keptAfter([...NIGHTS, ...jumps])).toEqual([...HISTORY, ...jumps.slice(-3)]);
 });
 
+test('a clock that gains a week at each reboot expires only a day each time', () => {
+  const jumps = ['04-17', '04-24', '05-01', '05-08', '05-15', '05-22', '05-29'].map((day) => `2027-${day}T03:00`);
+  const kept = keptAfter([...NIGHTS, ...jumps, '2027-06-05T03:00'], DEFAULT, { reboots: true });
+  expect(kept.slice(0, 4)).toEqual(['03-15', '03-22', '03-29', '04-05'].map((day) => `2027-${day}T03:00`));
+});
+
 test('a backup with a date in the future expires at its real age', () => {
   const names = ['2027-02-27T03:00', '2099-01-01T03:00@2027-02-28T03:00', ...NIGHTS];
   expect(keptAfter(names)).toEqual(HISTORY);
@@ -91,7 +97,7 @@ test('a host that is off between its backups keeps the usual history', () =>
 
 test('a server that runs only now and then keeps a bounded number', () => {
   const years = Array.from({ length: 30 }, (_, index) => `${2027 + index}-06-01T20:00`);
-  expect(keptAfter(years)).toEqual(years.slice(-12));
+  expect(keptAfter(years)).toEqual(years.slice(-11));
   expect(keptAfter(years, DEFAULT, { reboots: true })).toEqual([years[0], ...years.slice(-3)]);
 });
 
