@@ -10,7 +10,7 @@ import { BACKUPS_FILE, type BackupManifest } from './manifest.ts';
 /** Hidden entries belong to running backups and file transfers. */
 const ARCHIVE_NAME = /^[^.].*\.(tar\.gz|tgz)$/i;
 /** The date tells a backup from a release archive, such as `picl-idp-0.6.0.tar.gz`. */
-const BACKUP_NAME = /^picl-idp-\d{4}-/i;
+const BACKUP_NAME = /^picl-idp-(\d{4}-\d\d-\d\d)/i;
 
 export interface ListedArchive {
   readonly file: string;
@@ -20,8 +20,8 @@ export interface ListedArchive {
 /** A file that is named like a backup, but has no readable manifest. */
 export interface UnreadableArchive {
   readonly file: string;
-  /** In ms since the epoch. */
-  readonly modifiedAt: number;
+  /** From the name, as YYYY-MM-DD. A copied file may have lost its modification time. */
+  readonly date: string;
   readonly reason: string;
 }
 
@@ -37,12 +37,11 @@ export async function listArchives(folder: string): Promise<Listing> {
   const names = (await readdir(folder)).filter((name) => ARCHIVE_NAME.test(name));
   for (const name of names.sort()) {
     const file = join(folder, name);
-    const stats = await stat(file).catch(ignoreMissing);
-    if (stats?.isFile() !== true) continue;
     try {
-      archives.push({ file, manifest: await readManifest(file) });
+      if ((await stat(file)).isFile()) archives.push({ file, manifest: await readManifest(file) });
     } catch (error) {
-      if (BACKUP_NAME.test(name)) unreadable.push({ file, modifiedAt: stats.mtimeMs, reason: explain(error) });
+      const date = BACKUP_NAME.exec(name)?.[1];
+      if (date !== undefined) unreadable.push({ file, date, reason: explain(error) });
     }
   }
   return { archives, unreadable };

@@ -18,6 +18,12 @@ export interface Inspection {
 /** Unpacks and checks an archive. @throws BackupRefused */
 type Inspect = (file: string) => Promise<Inspection>;
 
+interface ChoiceOptions {
+  readonly inspect: Inspect;
+  /** The id of the server that is in the data folder now. */
+  readonly currentServerId: string | undefined;
+}
+
 interface Choice extends ListedArchive, Inspection {}
 
 interface OrderedArchive extends ListedArchive {
@@ -29,23 +35,26 @@ interface OrderedArchive extends ListedArchive {
  * @returns the newest complete backup that has users
  * @throws Error that lists the choices, if there is no such backup, a worse one is newer, or several servers have one
  */
-export async function chooseArchive(folder: string, inspect: Inspect): Promise<string> {
+export async function chooseArchive(folder: string, { inspect, currentServerId }: ChoiceOptions): Promise<string> {
   const { archives, unreadable } = await listArchives(folder);
   const ordered = await sortNewestFirst(archives);
   const choicesByServer: (readonly Choice[])[] = [];
-  for (const group of Map.groupBy(ordered, (archive) => serverIdOf(archive, ordered)).values()) {
+  for (const group of Map.groupBy(ordered, (archive) => newestOfServer(archive, ordered)).values()) {
     const found = await findChoices(group, inspect);
     if (found.length > 0) choicesByServer.push(found);
   }
   const choices = choicesByServer.flat();
   const [newest] = choices;
-  const newerUnreadable = unreadable.filter(({ modifiedAt }) => modifiedAt > (newest?.manifest.madeAt ?? 0));
+  const newestDate = new Date(newest?.manifest.madeAt ?? 0).toISOString().slice(0, 10);
+  const newerUnreadable = unreadable.filter(({ date }) => date >= newestDate);
   const refusal = (reason: string) =>
     new Error(
       `nothing was restored, because ${reason}. Name one of these files instead:\n${formatChoices(choices, newerUnreadable)}`,
     );
-  if (choicesByServer.length > 1) throw refusal(`${folder} has backups of several servers`);
-  if (newerUnreadable.length > 0) throw refusal(`the newest backup in ${folder} cannot be read`);
+  const hint =
+    currentServerId === undefined ? '' : `; the one that is in the data folder now has the id ${currentServerId}`;
+  if (choicesByServer.length > 1) throw refusal(`${folder} has backups of several servers${hint}`);
+  if (newerUnreadable.length > 0) throw refusal(`a recent backup in ${folder} cannot be read`);
   if (newest === undefined)
     throw new Error(
       archives.length === 0
@@ -70,11 +79,17 @@ async function sortNewestFirst(archives: readonly ListedArchive[]): Promise<read
   return sorted;
 }
 
-/** Archives without an id form one group, unless a later backup lists them. An upgrade thus adds no second server. */
-function serverIdOf({ manifest }: ListedArchive, all: readonly OrderedArchive[]): string | undefined {
-  if (manifest.serverId !== undefined) return manifest.serverId;
-  const later = all.find((other) => other.manifest.serverId !== undefined && other.earlierIds.has(manifest.id));
-  return later?.manifest.serverId;
+/**
+ * Groups the archives by server: returns the newest one with an id that lists this one, or that has the same id and URL.
+ * An upgrade or a new URL thus adds no second server, but a restored copy that runs beside the original does.
+ * @returns undefined for the remaining archives without an id, which form one group
+ */
+function newestOfServer({ manifest }: ListedArchive, newestFirst: readonly OrderedArchive[]): string | undefined {
+  const newest = newestFirst.find(({ manifest: { serverId, serverUrl }, earlierIds }) => {
+    if (serverId === undefined) return false;
+    return earlierIds.has(manifest.id) || (serverId === manifest.serverId && serverUrl === manifest.serverUrl);
+  });
+  return newest?.file;
 }
 
 /** Returns one server's newest complete backup that has users, preceded by the newer ones that are not complete. */

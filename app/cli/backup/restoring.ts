@@ -63,6 +63,8 @@ interface RestoreOptions {
 interface RestoreContext extends RestoreOptions {
   /** The data folder's absolute path. */
   readonly folder: string;
+  /** Whether the operator has named a folder of archives. */
+  readonly isFolder: boolean;
   readonly output: Output;
 }
 
@@ -70,13 +72,13 @@ interface RestoreContext extends RestoreOptions {
 export async function restore(path: string, options: RestoreOptions, output: Output): Promise<void> {
   process.umask(0o077);
   const folder = resolve(options.data);
-  const context = { ...options, folder, output };
   const isFolder = path !== PIPE && !isS3Url(path) && statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  const context = { ...options, folder, isFolder, output };
   // Open a named archive first, so that a mistyped name creates no data folder.
   let source = isFolder ? undefined : await openSource(path);
   const restored = await withLockedFolder(folder, async () => {
     const replacedEarlier = completeRestore(folder);
-    source ??= await openSource(await chooseArchive(resolve(path), (file) => inspectArchive(file, context)));
+    source ??= await openSource(await chooseFromFolder(resolve(path), context));
     const result = await withUnpacked(source, context, (unpacked) => install(unpacked, context));
     return { ...result, replaced: [...result.replaced, ...replacedEarlier] };
   })
@@ -127,6 +129,11 @@ function withUnpacked<Value>(
   });
 }
 
+async function chooseFromFolder(backupFolder: string, context: RestoreContext): Promise<string> {
+  const inspect = (file: string) => inspectArchive(file, context);
+  return chooseArchive(backupFolder, { inspect, currentServerId: await readServerId(context.folder) });
+}
+
 /** Makes the checks of `backup --verify`, but in the data folder, because a container's /tmp is memory. */
 async function inspectArchive(file: string, context: RestoreContext): Promise<Inspection> {
   return withUnpacked(await openSource(file), context, async ({ staging }) => {
@@ -147,6 +154,8 @@ async function install({ file, staging, manifest }: Unpacked, context: RestoreCo
     users: await countUsers(staging),
   };
   if (!json) output.log(describeBackup(backup));
+  // Scripts that name a file may expect nothing on stderr.
+  else if (context.isFolder || process.stdin.isTTY) output.error(describeBackup(backup));
   for (const name of DATABASES) await checkpointDatabase(join(folder, name));
   // A folder that lists the backup's id is at least as new as the backup. A folder that was replaced with an older copy
   // does not list it.

@@ -1,7 +1,7 @@
 /** Tests which archive `restore FOLDER` chooses, and what it says about the servers involved. */
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeEach, expect, jest, test } from '@jest/globals';
 import { readManifest } from '../../../../app/box/archive/archive.ts';
@@ -59,6 +59,8 @@ async function expectRefusal(message: RegExp): Promise<void> {
 test("takes the newest backup, also beside the same server's from before an upgrade, and describes it first", async () => {
   const file = await backUp(box, 'new.tar.gz');
   writeFileSync(join(folder, 'photos.tar.gz'), 'not a backup');
+  writeFileSync(join(folder, 'picl-idp-2020-01-01.tar.gz'), 'damaged long ago');
+  symlinkSync('loop.tgz', join(folder, 'loop.tgz'));
   const { serverId, madeAt } = await readManifest(file);
   expect((await restore()).stdout.split('\n').slice(0, 4)).toEqual([
     `Restoring ${file}`,
@@ -95,7 +97,7 @@ test.each([
 
 test.each([0, 100_000])('lists the choices if the newest backup is cut off after %i bytes', async (bytes) => {
   await backUp(box, 'good.tar.gz');
-  truncateSync(await backUp(box, 'picl-idp-2027-01-02.tar.gz'), bytes);
+  truncateSync(await backUp(box, 'picl-idp-2099-01-02.tar.gz'), bytes);
   await expectRefusal(/^(?=.*good\.tar\.gz[^\n]* complete)(?=.*01-02\.tar\.gz[^\n]* unusable: it is damaged)/s);
 });
 
@@ -115,6 +117,16 @@ test('a server keeps its id through a restore and a new URL', async () => {
   const after = await readManifest(await backUp(stoppedBoxAt(target), 'after.tar.gz'));
   expect(serverId).toMatch(/^[0-9a-f]{8}$/);
   expect(after).toMatchObject({ serverId, serverUrl: 'https://new.example' });
+  expect(await chosenName()).toBe('after.tar.gz');
+});
+
+test('a restored copy that runs beside the original counts as another server', async () => {
+  await restore();
+  await backUp(box, 'original.tar.gz');
+  await backUp(stoppedBoxAt(target), 'copy.tar.gz', { serverUrl: 'https://test.example' });
+  await expect(command('restore', folder, '--data', box.folder)).rejects.toThrow(
+    /several servers; the one that is in the data folder now has the id 544e0caf.*copy\.tar.*original\.tar/s,
+  );
 });
 
 test("warns if it replaces another server's users, but not for an empty server", async () => {
