@@ -12,6 +12,8 @@ const CLIENT_HASH_CHARACTERS = 16;
 export interface AuditFields {
   uid?: string;
   client?: string;
+  /** Exempts the line from the log limits. It is not logged itself. */
+  isSecurityChange?: boolean;
 }
 
 /** Optional fields that many command inputs share. */
@@ -27,6 +29,12 @@ const auditContext = new AsyncLocalStorage<AuditFields>();
 export function auditAccount(uid: string): void {
   const fields = auditContext.getStore();
   if (fields !== undefined) fields.uid = uid;
+}
+
+/** Ensures that the running command is logged. Its outcome alone may not tell a change from a repeated request. */
+export function auditSecurityChange(): void {
+  const fields = auditContext.getStore();
+  if (fields !== undefined) fields.isSecurityChange = true;
 }
 
 /**

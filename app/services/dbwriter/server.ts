@@ -44,12 +44,13 @@ const ALWAYS_LOGGED_OUTCOMES = [
   'pending-session',
   'started', // startPasswordChange
   'redeemed', // redeemAuthorizationCode
-  'correct', // checkForgotOtp
-  'code-required',
+  'keys', // fetchKeys
   // The request counted against a rate limit, which already bounds the number of log lines.
   'sent',
   'wrong-password',
 ];
+/** These outcomes prove a password or a code without using it up, so they count against the account's allowance. */
+const AUTHENTICATED_OUTCOMES = ['correct', 'code-required'];
 
 /** A calling service: the secrets that it shares with the dbwriter, and the commands that it may run. */
 interface Caller {
@@ -151,7 +152,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
         outcome: outcome.outcome,
         audit,
       });
-      target.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
+      target.info({ command: name, outcome: outcome.outcome, ms, uid: audit.uid, client: audit.client }, 'command');
       return outcome;
     };
     try {
@@ -175,9 +176,10 @@ interface FinishedCommand {
 function logForCommand(log: Log, { callerName, name, input, outcome, audit }: FinishedCommand): Log {
   const kind = `command: ${name} ${outcome}`;
   if (callerName === 'tokenserver') return accountLog(log, input.email ?? '', kind);
-  if (callerName !== 'webhead' || ALWAYS_LOGGED_OUTCOMES.includes(outcome)) return log;
+  if (callerName !== 'webhead' || audit.isSecurityChange || ALWAYS_LOGGED_OUTCOMES.includes(outcome)) return log;
   const source = audit.uid ?? audit.client ?? '';
-  return input.proof === undefined ? limitedLog(log, source, kind) : accountLog(log, source, kind);
+  const isAuthenticated = input.proof !== undefined || AUTHENTICATED_OUTCOMES.includes(outcome);
+  return isAuthenticated ? accountLog(log, source, kind) : limitedLog(log, source, kind);
 }
 
 /**

@@ -72,7 +72,7 @@ export function createOauth(context: CommandContext): OauthCommands {
       if (lookup === undefined || lookup.token.clientId === null) return { outcome: 'unknown-token' };
       auditAccount(lookup.token.uid);
       await store.killSession(storedId, { deadAt: now() });
-      return { outcome: 'destroyed' };
+      return { outcome: lookup.token.deadAt === null ? 'destroyed' : 'unknown-token' };
     },
 
     endSession: async ({ storedId, ...signedRequest }) => {

@@ -20,6 +20,7 @@ import {
 import { HOUR_MS } from '../../../platform/durations.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import { isPending, type LiveToken } from '../../../storage/live-tokens.ts';
+import { auditSecurityChange } from '../command-audit.ts';
 import { readAccountWithSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateOneTimeToken, authenticateSignIn } from './proofs.ts';
@@ -93,6 +94,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
       if (!isPending(token) && token.lineage !== undefined) return { outcome: 'stale-sign-in' };
       const { result, isRetry } = await verify(auth, input, isPending(token) ? 'pendingSession' : 'session');
       if (result.outcome !== 'done' || !isPending(token)) return result;
+      auditSecurityChange();
       return (await completePendingSession(context, { account, token }, { request: input.request, isRetry }))
         ? result
         : { outcome: 'invalid-token' };

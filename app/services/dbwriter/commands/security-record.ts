@@ -15,6 +15,7 @@ import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SealedAccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { auditSecurityChange } from '../command-audit.ts';
 import { authenticatePassword } from './account-secrets.ts';
 import { type CommandContext, withNotices } from './context.ts';
 import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
@@ -55,6 +56,7 @@ export async function updateSecurity<const Result>(
     if (seen === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
     if (needsAllRegions) await requireAllRegions(context, account);
     const updated = { ...security, ...change };
+    auditSecurityChange();
     await revokeBeforeFactorRemoval(context, account, { from: security, to: updated });
     const sealed = sealSecurity(account, updated, context);
     const events = [securityEvent({ uid, at: now() }, updated, sealed)];

@@ -14,6 +14,7 @@ import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import type { SessionRecord } from '../../../storage/records.ts';
+import { auditSecurityChange } from '../command-audit.ts';
 import type { CommandContext } from './context.ts';
 
 const REVOKE_CONCURRENCY = 8;
@@ -134,11 +135,15 @@ export async function revokeBeforeFactorRemoval(
   );
 }
 
+interface Revocable {
+  readonly storedId: SessionRecord['storedId'];
+  /** @default - the credential is live */
+  readonly deadAt?: number | null;
+}
+
 /** Revokes exactly these credentials, with their devices. */
-export function revoke(
-  { store, now }: RevokeDeps,
-  credentials: readonly Pick<SessionRecord, 'storedId'>[],
-): Promise<void> {
+export function revoke({ store, now }: RevokeDeps, credentials: readonly Revocable[]): Promise<void> {
+  if (credentials.some(({ deadAt = null }) => deadAt === null)) auditSecurityChange();
   return forEachConcurrent(credentials, { atOnce: REVOKE_CONCURRENCY }, ({ storedId }) =>
     store.killSession(storedId, { deadAt: now() }),
   );

@@ -1,6 +1,6 @@
 /** The dbwriter's log says what happened to an account, and which requests came from one client. */
 
-import { expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { COMMANDS } from '../../../../app/storage/commands/table.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
@@ -122,4 +122,67 @@ test("each command on an account is logged with its uid and a hash of the client
     'verifySessionCode',
     'verifyResetCode',
   ]);
+});
+
+describe('beyond the log allowance of an account', () => {
+  const REPEATS = 80;
+  let lines: Record<string, string>[];
+  let service: Service;
+  beforeEach(async () => {
+    lines = [];
+    const log = pino({}, { write: (line) => void lines.push(JSON.parse(line)) });
+    service = await startLimitedService({ log, limits: false });
+  });
+  afterEach(() => service.close());
+
+  const count = (command: string) => lines.filter((line) => line['command'] === command).length;
+  const repeat = async (request: () => Promise<unknown>) => {
+    for (let index = 0; index < REPEATS; index += 1) await request();
+  };
+
+  test('every change of a security setting is logged', async () => {
+    const user = await plainUser(service);
+    await repeat(async () => {
+      const { client, owner } = await secure(user);
+      await client.securityStatus(owner);
+      await client.destroyRecoveryKey(owner);
+      await client.destroyTotp(owner);
+    });
+    const changes = [
+      'createTotp',
+      'verifySessionCode',
+      'replaceBackupCodes',
+      'destroyTotp',
+      'createRecoveryKey',
+      'destroyRecoveryKey',
+    ];
+    expect(changes.filter((command) => count(command) !== REPEATS)).toEqual([]);
+    expect(count('securityStatus')).toBeLessThan(REPEATS);
+  });
+
+  test('sign-outs that revoke nothing are limited, and do not hide one that does', async () => {
+    const { owner, must, login, refreshTokenFor } = await signUp(service);
+    const token = await refreshTokenFor(owner);
+    await repeat(async () => expect(await must('/v1/oauth/destroy', { token })).toEqual({}));
+    expect(count('destroyRefreshToken')).toBeLessThan(REPEATS);
+    const signOutOthers = () => must('/v1/account/attached_client/destroy_others', {}, bySession(owner));
+    await repeat(signOutOthers);
+    const before = count('endOtherSessions');
+    expect(before).toBeLessThan(REPEATS);
+    await login();
+    await signOutOthers();
+    expect(count('endOtherSessions')).toBe(before + 1);
+  });
+
+  test('the repeatable steps of a password reset are limited', async () => {
+    const { client, startReset, nextCode } = await plainUser(service).then(secure);
+    const reset = await startReset();
+    await repeat(() => errnoOf(client.resetAccount(reset)));
+    const code = nextCode();
+    await repeat(() => client.verifyResetCode(reset.accountResetToken, code));
+    for (const command of ['resetAccount', 'verifyResetCode']) {
+      expect(count(command)).toBeGreaterThan(50);
+      expect(count(command)).toBeLessThan(REPEATS);
+    }
+  });
 });
