@@ -64,6 +64,33 @@ test('a user with a second factor resets the password with the recovery key, and
   }
 });
 
+test("the dbwriter's login deletes a user's purged rows beyond the newest 100", async () => {
+  const { store, close } = await open();
+  try {
+    const user = { service: 'sync-1.5', email: 'ana@a.example' };
+    await store.addNode(user.service, { node: 'https://node.example.org', capacity: 10 });
+    for (let key = 1; key <= 110; key += 1) {
+      const seen = (await store.findUser(user)).user;
+      const claims = { generation: BigInt(key), keysChangedAt: BigInt(key), clientState: String(1000 + key) };
+      await store.assignUser(user, { seen, claims });
+      if (seen !== undefined && seen.generation > 1n)
+        await store.forgetData(user.service, { uid: seen.uid, cursor: '' });
+    }
+    const rows = await server()
+      .operator.database.selectFrom('users')
+      .select('generation')
+      .orderBy('generation')
+      .execute();
+    // The first row was never purged, and the last two were not yet purged at the last change.
+    expect(rows.map((row) => Number(row.generation))).toEqual([
+      1,
+      ...Array.from({ length: 102 }, (_, index) => 9 + index),
+    ]);
+  } finally {
+    await close();
+  }
+});
+
 test('no row contains an account secret in any encoding', async () => {
   const fixture = await openFixture();
   try {
