@@ -55,6 +55,9 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   if (hasExternalAccounts) checkExternalAccounts(value, report);
   else if (value.BOX_SIGN_UP === 'open' && value.BOX_SIGN_UP_ALLOW !== undefined)
     report('BOX_SIGN_UP', 'closed when BOX_SIGN_UP_ALLOW is set');
+  // No accounts route would match. The other services also respond at the root, behind a proxy that strips the path.
+  if (!hasExternalAccounts && /^https?:\/\/[^/\s]+\/.*\s/.test(value.BOX_PUBLIC_URL ?? ''))
+    report('BOX_PUBLIC_URL', 'a URL without spaces');
   if (value.BOX_PRODUCTION) checkProduction(value, report);
   else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
     report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');

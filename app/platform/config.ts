@@ -208,7 +208,7 @@ function urlSetting(allowed: string, normalize: (url: string) => string) {
         error: 'a URL with a single https:// or http:// before its host name',
       })
       // The URL parser drops or replaces these, but links and tokens would keep them.
-      .refine((url) => !/[\\\p{Cc}\u200b\ufeff]/u.test(url), {
+      .refine((url) => !/[\\\p{Cc}\p{Cf}]/u.test(url), {
         error: 'a URL without backslashes or invisible characters',
       })
   );

@@ -38,6 +38,9 @@ describe.each([
     'https://sync.example.org\\',
     'https://sync.\nexample.org',
     'https://sync.example.org\u200b',
+    'https://sy\u00adnc.example.org',
+    'https://sync\u2060.example.org',
+    'https://example.org/sync\u200e',
     'https://',
     ' ',
   ])('reject %j under their own name', (url) => {
@@ -49,4 +52,11 @@ describe.each([
 test('the commands reject a doubled scheme too', () => {
   for (const parse of [parseServiceUrl, parseNewNodeUrl])
     expect(() => parse('https://https://sync.example.org')).toThrow('a single https://');
+});
+
+test('a space in the path is rejected only for the accounts service', () => {
+  const load = (option: string) => loadBoxConfig({ parameters: [option, 'https://a.test/my sync'], environment: {} });
+  for (const option of ['--url', '--public-url'])
+    expect(() => load(option)).toThrow(new RegExp(`${option}: got .*a URL without spaces`));
+  expect(load('--token-url').BOX_TOKEN_URL).toBe('https://a.test/my sync');
 });
