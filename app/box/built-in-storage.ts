@@ -44,7 +44,7 @@ function isStorageEnabled(
   return !hasNodes && isNodeAddress(tokenUrl);
 }
 
-/** Requires the default port only if BOX_STORAGE_URL names it. Otherwise it serves only older proxy rules. */
+/** Requires the default port only if BOX_STORAGE_URL leads straight to it. Otherwise it serves only older proxy rules. */
 function defaultPort(config: BoxConfig): RequestedPort {
   const { BOX_STORAGE_URL: url } = config;
   const isAdvertised = url !== undefined && usesOwnPort(config, url, DEFAULT_STORAGE_PORT);

@@ -14,9 +14,12 @@ export function trustedProxyCount({ BOX_PROXIES: proxies, BOX_PRODUCTION: produc
   return proxies ?? (production ? 1 : 0);
 }
 
-/** Whether the public URL of the token server or storage names that service's own port, and so bypasses the main port. */
+/**
+ * Whether the public URL of the token server or storage sends clients straight to that service's own port. An https URL
+ * always belongs to a proxy.
+ */
 export function usesOwnPort(config: BoxConfig, url: string, ownPort: number): boolean {
-  const { origin, port } = new URL(url);
+  const { origin, port, protocol } = new URL(url);
   const leadsToMainPort = ownPort === config.BOX_PORT || origin === URL.parse(config.BOX_PUBLIC_URL ?? '')?.origin;
-  return Number(port) === ownPort && !leadsToMainPort;
+  return protocol === 'http:' && Number(port) === ownPort && !leadsToMainPort;
 }

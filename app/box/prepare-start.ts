@@ -20,7 +20,7 @@ import { type BoxConfig, hasSeparateProcesses, storeKindOf } from './config.ts';
 import { checkData, checkSchemas, readFolderContents } from './data-checks.ts';
 import { DataFolderInvalid, ensureStorageNodeSecret, type OpenedDataFolder, openDataFolder } from './data-folder.ts';
 import { bindFolderToAccounts } from './external-accounts.ts';
-import { listenHostOf, usesOwnPort } from './listening.ts';
+import { listenHostOf } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
 import { type BoxPorts, findPorts, NO_PORT, type RequestedPort, replacedPort } from './ports.ts';
 import type { ReplacedPorts } from './start-warnings.ts';
@@ -156,10 +156,9 @@ export function tokenServerPort(config: BoxConfig): RequestedPort {
   if (config.BOX_PORT === ANY_FREE_PORT) return ANY_FREE_PORT;
   // Prefer the same port on every start, because browsers remember the URL.
   const preferredPort = Math.max(config.BOX_PORT, config.BOX_MAIL_PORT) + 1;
-  // A plain HTTP URL with this port sends browsers straight to it. An https URL belongs to a proxy.
-  const { BOX_TOKEN_URL: url } = config;
-  if (url?.startsWith('http:') && usesOwnPort(config, url, preferredPort)) return preferredPort;
   // In production with BOX_URL, the port serves only older proxy rules, which would not find the next one either.
   if (config.BOX_PRODUCTION && config.BOX_URL !== undefined) return { preferred: preferredPort };
+  // Unlike the storage port, this one is not required even if a plain HTTP URL names it. Earlier releases moved on to
+  // the next port, so a working setup may have its proxy on this one.
   return { from: preferredPort };
 }

@@ -8,7 +8,7 @@ import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platfo
 import { PUBLIC_CONNECTIONS_MAX } from '../platform/public-port.ts';
 import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
-import { LOOPBACK, listenHostOf } from './listening.ts';
+import { LOOPBACK, listenHostOf, usesOwnPort } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
 import {
   CAPACITY_VARIABLE,
@@ -110,7 +110,11 @@ function replacedPortWarnings(config: BoxConfig, { replacedPorts, ports }: Start
   const warnings: string[] = [];
   // Without a public URL, there is no proxy: the box advertises the port that it has found.
   if (tokenserver !== undefined && config.BOX_TOKEN_URL !== undefined)
-    warnings.push(`BOX_TOKEN_PORT: ${advice(tokenserver, '/1.0/*')}`);
+    warnings.push(
+      usesOwnPort(config, config.BOX_TOKEN_URL, tokenserver)
+        ? `BOX_TOKEN_URL: sends clients to port ${tokenserver}, which another program is using; unless that program is your proxy, users cannot sync until you stop it and restart this server`
+        : `BOX_TOKEN_PORT: ${advice(tokenserver, '/1.0/*')}`,
+    );
   if (syncstorage !== undefined) warnings.push(`BOX_STORAGE_PORT: ${advice(syncstorage, '/1.5/*')}`);
   return warnings;
 }

@@ -102,7 +102,12 @@ describe('in production', () => {
   const others = historyOf(['https://storage.example.org']);
   test.each<[string, readonly string[], StorageHistory, unknown]>([
     ['a box without nodes prefers port 8000', [], NEW, { preferred: 8000 }],
-    ['a --storage-url with port 8000 requires it', ['--storage-url', `${URL}:8000`], NEW, 8000],
+    [
+      'the proxy of an https --storage-url may have port 8000',
+      ['--storage-url', `${URL}:8000`],
+      NEW,
+      { preferred: 8000 },
+    ],
     [
       'a proxy for all services may have port 8000',
       ['--url', `${URL}:8000`, '--storage-url', `${URL}:8000`],

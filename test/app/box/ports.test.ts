@@ -27,7 +27,7 @@ test.each<[string[], unknown]>([
   [[], { from: 9002 }],
   [PRODUCTION, { preferred: 9002 }],
   [[...PRODUCTION, '--token-port', '9002'], 9002],
-  [['--token-url', 'http://192.168.1.9:9002'], 9002],
+  [['--token-url', 'http://192.168.1.9:9002'], { from: 9002 }],
   [['--token-url', 'https://tokens.example.org:9002'], { from: 9002 }],
   [['--url', 'http://localhost:9002'], { from: 9002 }],
 ])('with %j, the token server requests port %j', (parameters, request) => {

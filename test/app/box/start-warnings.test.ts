@@ -6,7 +6,7 @@ import { expect, test } from '@jest/globals';
 import { resolveStorageNode } from '../../../app/box/built-in-storage.ts';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { loadBoxConfig, type StartRequest } from '../../../app/box/options.ts';
-import { startWarnings } from '../../../app/box/start-warnings.ts';
+import { type ReplacedPorts, startWarnings } from '../../../app/box/start-warnings.ts';
 import { SecretUnavailable } from '../../../app/platform/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -29,7 +29,12 @@ function warningsOf(
   {
     isStoragePortTaken,
     before = EMPTY_HISTORY,
-  }: { readonly isStoragePortTaken: boolean; readonly before?: typeof EMPTY_HISTORY },
+    replacedPorts = {},
+  }: {
+    readonly isStoragePortTaken: boolean;
+    readonly before?: typeof EMPTY_HISTORY;
+    readonly replacedPorts?: ReplacedPorts;
+  },
 ): readonly string[] {
   const config = loadBoxConfig(request);
   const warnings = startWarnings(request, config, {
@@ -41,7 +46,7 @@ function warningsOf(
       webhead: 9000,
       syncstorage: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
     },
-    replacedPorts: {},
+    replacedPorts,
     storageBefore: before,
   });
   for (const warning of warnings) expect(warning).toMatch(/^(--[a-z-]+|BOX_[A-Z_]+): .{20}/);
@@ -128,4 +133,13 @@ test('makes a world-readable secret private, and rejects a corrupt one', async (
   rmSync(secret);
   writeFileSync(secret, 'x'.repeat(70_000));
   await expect(openDataFolder(folder)).rejects.toThrow(SecretUnavailable);
+});
+
+test.each([
+  ['http://192.168.1.9:9002', '--token-url: sends clients to port 9002, which another program is using'],
+  ['https://tokens.example.org:9002', '--token-port: another program is using port 9002'],
+])('with --token-url %s, a busy token port causes a warning', (url, expected) => {
+  const state = { isStoragePortTaken: false, replacedPorts: { tokenserver: 9002 } };
+  const warnings = warningsOf({ parameters: ['--token-url', url], environment: {} }, state);
+  expect(warnings).toContainEqual(expect.stringContaining(expected));
 });
