@@ -17,7 +17,7 @@ import { printReady } from './ready-message.ts';
 import type { BoxPlan } from './roles.ts';
 import { toStartFailure } from './start-errors.ts';
 import { type StartContext, startServices } from './start-services.ts';
-import { openFilesWarnings, startWarnings } from './start-warnings.ts';
+import { openFilesLimitWarnings, startWarnings } from './start-warnings.ts';
 import type { StorageHistory } from './storage-history.ts';
 
 /** The startup time, for each kind of database, after which the box logs an error. The box keeps waiting afterwards. */
@@ -99,7 +99,7 @@ function logPreparation(config: BoxConfig, { data, dataWarnings, certificate }: 
     'listening; client IP addresses are read from behind this many trusted proxies',
   );
   for (const notice of data.notices) log.info(notice);
-  for (const warning of [...dataWarnings, ...openFilesWarnings()]) log.warn(warning);
+  for (const warning of [...dataWarnings, ...openFilesLimitWarnings()]) log.warn(warning);
   if (certificate === undefined) return;
   if (certificate.isReplaced)
     log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);

@@ -36,12 +36,12 @@ export type FolderContents = 'new' | 'empty' | 'used';
 export async function bindFolderToAccounts(
   { BOX_DATA_FOLDER: folder, BOX_ACCOUNTS: accounts }: AccountsConfig & { readonly BOX_DATA_FOLDER: string },
   { secrets }: DataFolder,
-  readContents: () => FolderContents | Promise<FolderContents>,
+  readContents: () => FolderContents,
 ): Promise<void> {
   const secret = await readJsonSecret(secrets.tokenSigning, signingSecretSchema);
   const accountsHost = accounts && new URL(accountsServiceOf(accounts).apiUrl).host;
   if (secret.accountsHost === accountsHost) return;
-  const contents = await readContents();
+  const contents = readContents();
   // A recorded host without databases means that they are lost or elsewhere.
   if (contents === 'used' || (contents === 'new' && secret.accountsHost !== undefined)) {
     const ifLost = secret.accountsHost

@@ -4,7 +4,7 @@
  */
 
 import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/addresses.ts';
-import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platform/open-files.ts';
+import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platform/open-files-limit.ts';
 import { PUBLIC_CONNECTIONS_MAX } from '../platform/public-port.ts';
 import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
@@ -159,7 +159,7 @@ function ignoredSettingWarnings(request: StartRequest): readonly string[] {
 }
 
 /** Warns if the host's limit on open files lowers the limits on connections. */
-export function openFilesWarnings(): readonly string[] {
+export function openFilesLimitWarnings(): readonly string[] {
   const limit = readOpenFilesLimit();
   if (limit >= OPEN_FILES_NEEDED) return [];
   return [

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { clientNetwork } from './addresses.ts';
 import { createSiteResolver } from './client-sites.ts';
 import { lingerAfterEarlyResponse } from './lingering-close.ts';
-import { fitConnections, readOpenFilesLimit } from './open-files.ts';
+import { fitConnections, readOpenFilesLimit } from './open-files-limit.ts';
 
 /** The socket inactivity timeout during a request. */
 export const STALLED_MS = 60_000;

@@ -34,6 +34,7 @@ export async function readWithAccessCheck<Row extends AccessRow>(
   if (found === undefined || found.isReadOnly === 1 || mustClaim(caller, found)) {
     // A read-only server refuses this write, after which the pool closes its connections to that server.
     if (found?.isReadOnly === 1) await claimUid(context.connection.database, caller);
+    // Taking the lock stores the row and its owner, within the limits on lock waits. No other work is needed.
     else await withUserLock(context, caller, async () => undefined);
     rows = await read();
   }

@@ -118,8 +118,8 @@ async function storeAccepted(
 function lockAndRead({ clock }: Context, transaction: Database, uploads: readonly UserUpload[]) {
   const records = uploads.flatMap(({ target, upload }) =>
     upload.changes.map(({ id, payload = '' }, position) => {
-      const storedBytesMax = payload.length + Math.floor(BYTES_MAX / upload.changes.length);
-      return [target.uid, target.collection, id, position, storedBytesMax];
+      const lockableBytesMax = payload.length + Math.floor(BYTES_MAX / upload.changes.length);
+      return [target.uid, target.collection, id, position, lockableBytesMax];
     }),
   );
   return execute<StateRow>(
@@ -130,12 +130,12 @@ function lockAndRead({ clock }: Context, transaction: Database, uploads: readonl
        if(sent.position > 0, null, exists (select 1 from deletedCollections force index (deletedCollectionsByUser)
          where uid = u.uid for share nowait)) as hasDeletedCollections
      from json_table(?, '$[*]' columns (uid bigint path '$[0]', name varchar(32) path '$[1]',
-         id varchar(64) path '$[2]', position integer path '$[3]', storedBytesMax integer path '$[4]')) sent
+         id varchar(64) path '$[2]', position integer path '$[3]', lockableBytesMax integer path '$[4]')) sent
        straight_join users u force index (primary) on u.uid = sent.uid
        straight_join collections c force index (primary) on c.uid = u.uid and c.name = sent.name
        left join records r force index (primary) on r.collection = c.number and r.id = sent.id
        left join records locked force index (primary) on locked.collection = c.number
-         and locked.id = if(r.bytes <= sent.storedBytesMax, r.id, null)
+         and locked.id = if(r.bytes <= sent.lockableBytesMax, r.id, null)
      where r.id is null or locked.id is not null
      for update of u, c, locked skip locked for share of r nowait`,
     [JSON.stringify(records)],

@@ -1,7 +1,7 @@
 /** Tests how the limits on connections follow the limit on open files. */
 
 import { expect, test } from '@jest/globals';
-import { fitConnections, OPEN_FILES_NEEDED } from '../../../app/platform/open-files.ts';
+import { fitConnections, OPEN_FILES_NEEDED } from '../../../app/platform/open-files-limit.ts';
 import { PUBLIC_CONNECTIONS_MAX } from '../../../app/platform/public-port.ts';
 import { INTERNAL_LIMITS } from '../../../app/services/syncstorage/limits.ts';
 
