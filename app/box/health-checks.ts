@@ -1,6 +1,6 @@
 /** Health checks of a box (the single-host deployment). They cover everything that users need to sign in and sync. */
 
-import { rm, statfs, writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { get as getByTls } from 'node:https';
 import { dirname, join } from 'node:path';
@@ -9,6 +9,7 @@ import { describeFileError, isFileError } from '../platform/file-errors.ts';
 import { findHungProcesses } from '../platform/hung-processes.ts';
 import { missingKeyId, readKeyring } from '../services/dbwriter/keyring.ts';
 import { findFileDamage } from '../storage/sqlite-damage.ts';
+import { measureFreeSpace } from './archive/disk.ts';
 import { checkAccess } from './data-checks.ts';
 import type { DataFolder } from './data-folder.ts';
 import { findSecretProblems } from './folder-secrets.ts';
@@ -47,10 +48,7 @@ interface HealthCheckOptions {
   readonly keyring: SealingKeyring;
   /** The box's local CA certificate as PEM. Set only with `--https`. */
   readonly ca: string | undefined;
-  /** Whether the storage service could not start because its port was in use, which leaves users without storage. */
-  readonly lacksStorage: boolean;
-  /** Whether the services run in separate processes. */
-  readonly hasChildren: boolean;
+  readonly hasSeparateProcesses: boolean;
 }
 
 export function createHealthChecks({
@@ -59,23 +57,18 @@ export function createHealthChecks({
   databases,
   keyring,
   ca,
-  lacksStorage,
-  hasChildren,
+  hasSeparateProcesses,
 }: HealthCheckOptions): HealthChecks {
   const checks = new Map<string, () => Promise<void>>();
   for (const { name, heartbeatUrl } of plan.roles) {
     const checkName = CHECK_NAME_BY_ROLE[name];
     if (checkName !== undefined) checks.set(checkName, () => checkRole(heartbeatUrl, ca));
   }
-  if (lacksStorage)
-    checks.set('storage', () =>
-      Promise.reject(new Error('another program had the port of the storage service; free the port and restart')),
-    );
   checks.set('disk', () => checkDisk(dirname(data.sqliteFile), databases));
   checks.set('databases', () => checkDatabases(databases));
   checks.set('keyring', () => checkKeyring(data.secrets.sealingKeyring, keyring));
   checks.set('secrets', () => checkSecrets(data.secretsFolder));
-  if (hasChildren) checks.set('processes', checkProcesses);
+  if (hasSeparateProcesses) checks.set('processes', checkProcesses);
   return checks;
 }
 
@@ -99,9 +92,8 @@ async function checkDisk(folder: string, databases: readonly string[]): Promise<
   // A database may be a link or a mount on another disk.
   for (const path of [folder, ...databases]) {
     // Ignore a missing path here. The test write below or `checkDatabases` reports it.
-    const space = await statfs(path).catch(() => undefined);
-    // Some FUSE file systems report no sizes.
-    if (space !== undefined && space.blocks > 0 && space.bavail * space.bsize < FREE_BYTES_MIN)
+    const freeBytes = await measureFreeSpace(path).catch(() => Number.POSITIVE_INFINITY);
+    if (freeBytes < FREE_BYTES_MIN)
       throw new Error(`the disk of ${path} has less than ${FREE_BYTES_MIN / MIB} MiB free; free some space`);
   }
   // Write a test file, because free space does not reveal an exceeded quota, a lack of inodes or a read-only remount.

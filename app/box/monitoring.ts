@@ -23,17 +23,19 @@ export interface MonitoringContext {
   /** The CA certificate that signed `certificate`, as PEM. */
   readonly ca: string | undefined;
   readonly keyring: SealingKeyring;
-  readonly isStoragePortTaken: boolean;
 }
 
 export function createBoxChecker(plan: BoxPlan, context: MonitoringContext): CheckHealth {
-  const { config, data, keyring, ca, output, isStoragePortTaken } = context;
+  const { config, data, keyring, ca, output } = context;
   const databases = sqliteFiles(plan, context);
-  // If another program uses the storage port, a development box treats that program as its storage node. A production
-  // box does not, so its users have no storage.
-  const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
-  const hasChildren = hasSeparateProcesses(config);
-  const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage, hasChildren });
+  const checks = createHealthChecks({
+    plan,
+    data,
+    databases,
+    keyring,
+    ca,
+    hasSeparateProcesses: hasSeparateProcesses(config),
+  });
   const checkHealth = createHealthChecker(checks, { log: output.log, now: () => performance.now() });
   const checkPublicUrls = watchPublicUrls(publicProbes(config, plan), { ca, log: output.log });
   return () => {

@@ -40,16 +40,17 @@ export function watchWriteLock(database: DatabaseSync): WriteLock {
         resolve(true);
       }, POLL_EVERY_MS).unref();
     });
-  const canRetry = (error: unknown) => {
+  /** Starts polling if a lock caused the error. @returns whether that lock is released in time */
+  const watchForRelease = (error: unknown) => {
     if (!isBusyError(findSqliteError(error))) return false;
     isReleasedInTime ??= withTimeout(pollUntilReleased(), MAX_WAIT_MS).catch(() => false);
     return isReleasedInTime;
   };
   const waitAfter = async (error: unknown) => {
-    if (!(await canRetry(error))) throw error;
+    if (!(await watchForRelease(error))) throw error;
   };
   return {
-    noteFailure: (error) => void canRetry(error),
+    noteFailure: (error) => void watchForRelease(error),
     waitAfter,
     run: async (write) => {
       try {

@@ -75,8 +75,7 @@ test('the disk check fails when a database is on another disk, and that one is f
     databases: [data.sqliteFile, data.recordsFile],
     keyring: { currentKeyId: '', keys: new Map() },
     ca: undefined,
-    lacksStorage: false,
-    hasChildren: false,
+    hasSeparateProcesses: false,
   });
   try {
     await expect(checks.get('disk')?.()).rejects.toThrow(`the disk of ${data.sqliteFile} has less than 16 MiB free`);

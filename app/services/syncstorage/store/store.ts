@@ -28,7 +28,7 @@ import { createStorageReader, type StorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
 import { journalStatementsInMemory } from './steps.ts';
 import { withTimestampCache } from './timestamp-cache.ts';
-import { createWriteRunner } from './write-failures.ts';
+import { createWriteRunner } from './write-runner.ts';
 import { createStorageWriter, type StorageWriter } from './writer.ts';
 
 /** The health check reads and flushes under this uid, which no user has. */
