@@ -8,13 +8,14 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
+import { INTERNAL_LIMITS } from '../limits.ts';
 import type { RecordChange, UserCollection } from '../ports.ts';
 import { BATCH_LIFETIME, type BatchSize, newBatchId, sizeOfChanges } from '../rules.ts';
 import { inTransaction, rowsForOneStep, type Steps } from './steps.ts';
 
 export interface Batches {
   start(target: UserCollection): string;
-  /** Counts the user's stored batches. */
+  /** Counts the user's batches. Up to `userBatches` discarded ones are exempt, which bounds the cleaner's backlog. */
   count(uid: number): number;
   /** @returns undefined if the batch is unknown, committed or expired, or belongs to another user or collection */
   sizeOf(batch: string, target: UserCollection): BatchSize | undefined;
@@ -27,7 +28,9 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
   const insertBatch = database.prepare(
     'INSERT INTO batches (id, uid, collection, startedAt, records, bytes) VALUES (?, ?, ?, ?, 0, 0)',
   );
-  const countBatches = database.prepare('SELECT count(*) AS count FROM batches WHERE uid = ?');
+  const countBatches = database.prepare(
+    `SELECT max(total(state != 'discarded'), count(*) - ${INTERNAL_LIMITS.userBatches}) AS count FROM batches WHERE uid = ?`,
+  );
   const findBatch = database.prepare(
     "SELECT records, bytes, idBytes FROM batches WHERE id = ? AND uid = ? AND collection = ? AND startedAt > ? AND state = 'open'",
   );

@@ -7,7 +7,7 @@
 import type { DatabaseSync } from 'node:sqlite';
 import type { Log } from '../../../platform/log.ts';
 import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite-open-files.ts';
-import { watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
+import { type WriteLock, watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
 import type { Caller, RecordStore, Target, Task, Upload, UserOperations } from '../ports.ts';
 import {
   areUploadsRevoked,
@@ -55,6 +55,7 @@ interface Dependencies {
   readonly cleaner: Cleaner;
   readonly revoked: RevokedUsers;
   readonly owners: Owners;
+  readonly writeLock: WriteLock;
   readonly flush: Flusher['flush'];
   readonly isFlushed: Flusher['isFlushed'];
   readonly quotaBytes: number | undefined;
@@ -85,7 +86,18 @@ export function createSqliteStore(
   const health = createStorageHealth(database, { now: () => performance.now() });
   return {
     users: writes.wrap(
-      createUserOperations({ reader, writer, batches, cleaner, revoked, owners, flush, isFlushed, quotaBytes }),
+      createUserOperations({
+        reader,
+        writer,
+        batches,
+        cleaner,
+        revoked,
+        owners,
+        writeLock,
+        flush,
+        isFlushed,
+        quotaBytes,
+      }),
     ),
     admin: {
       usageOf: async (uid) => reader.usage(uid),
@@ -116,7 +128,7 @@ export function createSqliteStore(
 }
 
 function createUserOperations(deps: Dependencies): UserOperations {
-  const { reader, writer, batches, cleaner, revoked, owners, flush, isFlushed } = deps;
+  const { reader, writer, batches, cleaner, revoked, owners, writeLock, flush, isFlushed } = deps;
   /**
    * The first step of every operation. It checks that the caller may use the uid, and ensures that the user's earlier
    * writes are durable and fully applied.
@@ -137,11 +149,28 @@ function createUserOperations(deps: Dependencies): UserOperations {
    */
   function* flushAndApply(uid: number): Task {
     yield flush(uid);
-    yield* writer.applyCommittedBatch(uid);
+    try {
+      yield* writer.applyCommittedBatch(uid);
+    } catch (error) {
+      yield writeLock.waitAfter(error);
+      yield* writer.applyCommittedBatch(uid);
+    }
   }
   /** A revocation does not wait in the user's queue, so the account may have been deleted while an upload was paused. */
   const recheckRevocation = (target: Target) =>
     checkUidNotRevoked(areUploadsRevoked(target, revoked.revokedAt(target.uid)));
+  /** Waits for another program's lock itself, because the write runner does so only in a task's first step. */
+  function* commitBatch(target: Target, batch: string): Task<number> {
+    yield;
+    recheckRevocation(target);
+    try {
+      return writer.commitBatch(target, batch);
+    } catch (error) {
+      yield writeLock.waitAfter(error);
+      recheckRevocation(target);
+      return writer.commitBatch(target, batch);
+    }
+  }
   return {
     *collections(caller, knownModified) {
       yield* prepareAccess(caller);
@@ -191,12 +220,8 @@ function createUserOperations(deps: Dependencies): UserOperations {
         yield flush(target.uid);
         return { modified: reader.collectionModified(target), batch: id };
       }
-      if (batch !== undefined) {
-        yield* batches.add(batch, changes);
-        yield;
-        recheckRevocation(target);
-      }
-      const modified = batch === undefined ? writer.write(target, changes) : writer.commitBatch(target, batch);
+      if (batch !== undefined) yield* batches.add(batch, changes);
+      const modified = batch === undefined ? writer.write(target, changes) : yield* commitBatch(target, batch);
       yield* flushAndApply(target.uid);
       return { modified };
     },
