@@ -3,12 +3,12 @@
  * would keep committing to the old file, which the next start does not find.
  */
 
-import { renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, rmSync, statSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { describeFileError } from '../platform/file-errors.ts';
 import type { Log } from '../platform/log.ts';
-import { DAMAGE_FIX } from './sqlite-damage.ts';
 import { DatabaseUnwritable } from './sqlite-errors.ts';
+import { checkpoint, clearPath, type Rescue, saveCopy } from './sqlite-rescue.ts';
 
 /** An idle service must notice too, because a crash would lose the commits in a deleted log. */
 const CHECK_EVERY_MS = 1000;
@@ -22,6 +22,8 @@ export interface OpenFiles {
   check(): void;
   /** The result of the latest comparison. While there is a problem, the connection is read-only. */
   problem(): DatabaseUnwritable | undefined;
+  /** Closes the connection if it is open, after a last attempt to save the data of lost files. */
+  close(): void;
 }
 
 interface WatchOptions {
@@ -41,28 +43,46 @@ interface OpenFile {
 /** Watches the files until the connection closes. It never opens them, as closing one would release SQLite's locks. */
 export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false, log }: WatchOptions): OpenFiles {
   const location = database.location();
-  if (location === null) return { check: () => undefined, problem: () => undefined };
+  const closeDatabase = () => {
+    if (database.isOpen) database.close();
+  };
+  if (location === null) return { check: () => undefined, problem: () => undefined, close: closeDatabase };
   // The first read opens the log and the index.
   database.exec('PRAGMA schema_version');
   // The database is compared last, so that a folder that is swapped meanwhile does not look like a lost log.
   const openFiles = [`${location}-wal`, `${location}-shm`, file].flatMap(identify);
   const findLost = () => openFiles.filter(isLost).map(({ path }) => path);
   let problem: DatabaseUnwritable | undefined;
+  /** One copy is enough, because the connection is read-only from then on. */
+  let copy: Rescue | undefined;
 
+  const copyOnce = () => {
+    copy ??= saveCopy(database, file);
+    return copy.advice;
+  };
+  /** Once the database is complete again, later writes would make the copy stale. */
+  const discardCopy = () => {
+    if (copy?.path !== undefined) rmSync(copy.path, { force: true });
+    copy = undefined;
+  };
   /** Saves what can be saved. @returns what the operator must do */
   const rescue = (lost: readonly string[]) => {
     if (readOnly) return "Follow the dbwriter's advice in this log, or restart the server if there is none";
     // A checkpoint would empty a log that the database's replacement needs.
-    if (lost.includes(file)) return `If a current copy is in its place, restart the server. If not: ${DAMAGE_FIX}`;
+    if (lost.includes(file)) return copyOnce();
     if (!checkpoint(database))
-      return `The latest writes are not yet saved in ${file}: close other programs that use it and check that its disk is not full, then restart the server once they are saved`;
-    if (!findLost().includes(file)) for (const path of lost) clearPath(path);
+      return `The latest writes are not yet saved in ${file}, because of another program or a disk error. ${copyOnce()}`;
+    if (findLost().includes(file)) return copyOnce();
+    for (const path of lost) clearPath(path);
+    discardCopy();
     return `All earlier writes are saved in ${file}: restart the server`;
   };
   const inspect = () => {
     try {
       const lost = findLost();
-      return lost.length === 0 ? undefined : `${lost.join(', ')}: deleted or replaced while in use. ${rescue(lost)}`;
+      if (lost.length > 0) return `${lost.join(', ')}: deleted or replaced while in use. ${rescue(lost)}`;
+      discardCopy();
+      return undefined;
     } catch (error) {
       return `${file} cannot be used: ${describeFileError(error, file)}`;
     }
@@ -87,6 +107,12 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
       if (problem !== undefined) throw problem;
     },
     problem: () => problem,
+    close: () => {
+      const isCopySaved = copy?.path !== undefined && existsSync(copy.path);
+      if (!isCopySaved) copy = undefined;
+      if (database.isOpen) compare();
+      closeDatabase();
+    },
   };
 }
 
@@ -99,20 +125,4 @@ function identify(path: string): readonly OpenFile[] {
 function isLost({ path, dev, ino }: OpenFile): boolean {
   const stats = statSync(path, STAT_OPTIONS);
   return stats?.ino !== ino || stats.dev !== dev;
-}
-
-/** Moves all of the open log into the database. @returns false if another program or a disk error prevents that */
-function checkpoint(database: DatabaseSync): boolean {
-  try {
-    return database.prepare('PRAGMA wal_checkpoint(TRUNCATE)').get()?.['busy'] === 0;
-  } catch {
-    return false;
-  }
-}
-
-/** After a crash, a stale log would corrupt the checkpointed database, and a stale index would make the start fail. */
-function clearPath(path: string): void {
-  const hasFrames = path.endsWith('-wal') && (statSync(path, STAT_OPTIONS)?.size ?? 0n) > 0n;
-  if (hasFrames) renameSync(path, `${path}.replaced`);
-  else rmSync(path, { force: true });
 }

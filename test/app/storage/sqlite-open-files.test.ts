@@ -1,6 +1,16 @@
 /** Both SQLite databases reject writes that the next start would not find, and wait for locks without blocking. */
 
-import { copyFileSync, cpSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -66,6 +76,10 @@ function replaceByCopy(path: string): void {
   renameSync(`${path}.copy`, path);
 }
 
+function findRescuedCopies(): readonly string[] {
+  return readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((name) => name.includes('.rescued'));
+}
+
 describe.each([
   ['accounts', openAccounts],
   ['records', openStorage],
@@ -77,6 +91,23 @@ describe.each([
     expect(await service.write(1)).toBe(true);
   });
   afterEach(() => service.close());
+
+  async function stop(): Promise<void> {
+    await service.close();
+    service = { ...service, close: async () => undefined };
+  }
+
+  /** Follows the log's advice, and adds one row. */
+  async function restartFromRescuedCopy(): Promise<void> {
+    await stop();
+    const [, copy = '', target = '', ...stale] = /rename (\S+) to (\S+), delete (\S+) and (\S+),/.exec(logged) ?? [];
+    expect(statSync(copy).mode & 0o777).toBe(0o600);
+    renameSync(copy, target);
+    for (const path of stale) rmSync(path, { force: true });
+    service = open();
+    await eventually(service.ping);
+    expect(await service.write(9)).toBe(true);
+  }
 
   async function countAfterCrash(): Promise<unknown> {
     cpSync(join(root, 'data'), join(root, 'crashed'), { recursive: true });
@@ -124,6 +155,62 @@ describe.each([
     expect(await countAfterCrash()).toBe(2);
   });
 
+  test('are rescued if a compacted copy replaces only the database', async () => {
+    {
+      using other = new DatabaseSync(file, { readOnly: true });
+      other.prepare('VACUUM INTO ?').run(`${file}.copy`);
+    }
+    expect(await service.write(2)).toBe(true);
+    renameSync(`${file}.copy`, file);
+    await until('the copy', () => logged.includes('A complete copy is saved'));
+    await restartFromRescuedCopy();
+    expect(await countAfterCrash()).toBe(3);
+  });
+
+  test('are rescued if copies of their files arrive one by one, the log first', async () => {
+    cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true });
+    for (const suffix of ['-wal', '-shm', '']) {
+      renameSync(join(root, `copy/test.sqlite${suffix}`), file + suffix);
+      await until('the check', () => logged.includes(`test.sqlite${suffix}: deleted or replaced`));
+    }
+    await restartFromRescuedCopy();
+    expect(await countAfterCrash()).toBe(2);
+  });
+
+  test('are rescued by a stop if the first attempt has failed', async () => {
+    rmSync(join(root, 'data'), { recursive: true });
+    await until('the failure', () => logged.includes('No copy could be saved'));
+    mkdirSync(join(root, 'data'));
+    await restartFromRescuedCopy();
+    expect(await countAfterCrash()).toBe(2);
+  });
+
+  test('are saved by a stop right after their log is deleted, despite an idle reader', async () => {
+    using reader = new DatabaseSync(file, { readOnly: true });
+    reader.exec('SELECT count(*) FROM sqlite_schema');
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix);
+    await stop();
+    expect(await countAfterCrash()).toBe(1);
+    expect(logged).toContain('All earlier writes are saved');
+  });
+
+  test('are rescued by a stop while a snapshot keeps them in a deleted log', async () => {
+    using backup = new DatabaseSync(file, { readOnly: true });
+    backup.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+    expect(await service.write(2)).toBe(true);
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix);
+    await restartFromRescuedCopy();
+    expect(await countAfterCrash()).toBe(3);
+  });
+
+  test('count as damaged if their log is emptied, although the next write restores its size', async () => {
+    const { size } = statSync(`${file}-wal`);
+    truncateSync(`${file}-wal`);
+    await service.write(2);
+    expect(statSync(`${file}-wal`).size).toBeGreaterThanOrEqual(size);
+    expect(await findLostLog(file)).toContain('missing or damaged');
+  });
+
   test('accept no write while a link leads to a copy of their folder', async () => {
     const linkTo = (name: string) => {
       symlinkSync(name, join(root, 'new'));
@@ -135,6 +222,7 @@ describe.each([
     linkTo('data');
     await eventually(service.ping);
     expect(await service.write(3)).toBe(true);
+    expect(findRescuedCopies()).toEqual([]);
   });
 
   test('leave the event loop running while writes wait for a lock', async () => {

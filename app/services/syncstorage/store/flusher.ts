@@ -84,7 +84,7 @@ export function createFlusher(database: DatabaseSync, openFiles: OpenFiles, flus
     },
     close: async () => {
       await allFlushesEnded;
-      database.close();
+      openFiles.close();
       closeSync(descriptor);
     },
   };

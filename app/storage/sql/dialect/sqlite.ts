@@ -101,10 +101,8 @@ export function openSqlite({ file, readOnly, log }: SqliteOptions): SqlConnectio
       if (closed) return;
       closed = true;
       if (readConnection?.isOpen === true && readConnection !== sqlite) readConnection.close();
-      // Kysely closes the database only if it has run a query on it. Closing twice would throw, so check `isOpen`
-      // afterwards.
       await database.destroy();
-      if (sqlite.isOpen) sqlite.close();
+      openFiles.close();
     },
   };
 }
@@ -230,7 +228,8 @@ class EmbeddedDriver extends SqliteDriver {
 function toKyselyDatabase(sqlite: DatabaseSync): SqliteDatabase {
   const statements = statementCache(sqlite);
   return {
-    close: () => sqlite.close(),
+    // `openSqlite` closes the database, because kysely does so only if it has run a query.
+    close: () => undefined,
     prepare: (text) => {
       const statement = statements(text);
       return {
