@@ -48,11 +48,7 @@ export interface ClientTokenKeys {
 }
 
 export type ClientTokenKind =
-  | 'sessionToken'
-  | 'keyFetchToken'
-  | 'passwordChangeToken'
-  | 'passwordForgotToken'
-  | 'accountResetToken';
+  'sessionToken' | 'keyFetchToken' | 'passwordChangeToken' | 'passwordForgotToken' | 'accountResetToken';
 
 /** Derives the id and the keys of a token. @param token 64 hex characters */
 export function deriveTokenKeys(kind: ClientTokenKind, token: string): ClientTokenKeys {

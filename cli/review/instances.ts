@@ -23,12 +23,7 @@ import { diffSettings } from './settings.ts';
  * - `none needed`: no instance has to be replaced.
  */
 type ReplacementMode =
-  | 'rolled'
-  | 'one ends first'
-  | 'by an operator'
-  | 'raised by an operator'
-  | 'next start'
-  | 'none needed';
+  'rolled' | 'one ends first' | 'by an operator' | 'raised by an operator' | 'next start' | 'none needed';
 
 export interface InstanceChange {
   /** The names of the instances, for example `webhead` or `ring-1 … ring-6` (Cassandra nodes). */

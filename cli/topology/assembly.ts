@@ -8,12 +8,7 @@ import { BAKE_LOG_PREFIX } from '../../lib/image/image-names.ts';
 
 /** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
 export type TemplateValue =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly TemplateValue[]
-  | { readonly [key: string]: TemplateValue };
+  string | number | boolean | null | readonly TemplateValue[] | { readonly [key: string]: TemplateValue };
 export type Properties = Readonly<Record<string, TemplateValue>>;
 
 export interface Resource {

@@ -35,9 +35,7 @@ export interface AttachableKind {
 }
 
 type AttachStep =
-  | { readonly step: 'use' }
-  | { readonly step: 'attach' }
-  | { readonly step: 'wait'; readonly why: string };
+  { readonly step: 'use' } | { readonly step: 'attach' } | { readonly step: 'wait'; readonly why: string };
 
 /**
  * Returns the only tagged resource in the instance's zone.

@@ -11,12 +11,7 @@ export interface AwsResponse {
 
 /** A value in a response. In XML, an array becomes one element per item. Undefined values are omitted. */
 export type ResponseValue =
-  | string
-  | number
-  | boolean
-  | undefined
-  | readonly ResponseValue[]
-  | { readonly [name: string]: ResponseValue };
+  string | number | boolean | undefined | readonly ResponseValue[] | { readonly [name: string]: ResponseValue };
 
 /** An error that is returned to the caller as an AWS error response. */
 export class AwsApiError extends Error {

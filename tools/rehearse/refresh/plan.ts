@@ -28,8 +28,7 @@ export interface Preferences {
 
 /** `start` launches an instance, `end` terminates the instance `id`, and `done` means that the refresh is complete. */
 export type RefreshAction =
-  | { readonly step: 'start' | 'wait' | 'done' }
-  | { readonly step: 'end'; readonly id: string };
+  { readonly step: 'start' | 'wait' | 'done' } | { readonly step: 'end'; readonly id: string };
 
 export function computeCapacityLimits(
   desiredCapacity: number,

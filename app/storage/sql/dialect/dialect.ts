@@ -9,8 +9,7 @@ import type { Database, Tables } from '../schema.ts';
  * - `assignments`: all Sync users and storage nodes. One lock is enough, because almost every change updates a node.
  */
 export type Lock =
-  | readonly [kind: 'account' | 'limit' | 'lease', key: string]
-  | readonly [kind: 'assignments' | 'mails' | 'feed'];
+  readonly [kind: 'account' | 'limit' | 'lease', key: string] | readonly [kind: 'assignments' | 'mails' | 'feed'];
 
 /** The highest values that were ever allocated. They are never reused. */
 export interface Sequences {
