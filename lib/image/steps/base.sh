@@ -1,5 +1,5 @@
 #!/bin/sh
-# Base setup for all images: time sync and rsyslog, with automatic updates, SSH and core dumps disabled.
+# Base setup for all images: package upgrades, time sync and rsyslog, with automatic updates, SSH and core dumps disabled.
 # Runs as root in an Ubuntu 24.04 or Debian 12 root file system, booted or not.
 set -eu
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
@@ -12,16 +12,18 @@ printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 chmod 0755 /usr/sbin/policy-rc.d
 
 # Instances are replaced, never upgraded.
+# dpkg would ask about a configuration file that the parent image has changed, whatever DEBIAN_FRONTEND says.
 cat >/etc/apt/apt.conf.d/90picl-idp <<'END'
 APT::Install-Recommends "false";
 APT::Periodic::Enable "0";
 Acquire::Languages "none";
 Acquire::Retries "3";
 DPkg::Lock::Timeout "300";
+DPkg::Options { "--force-confdef"; "--force-confold"; };
 END
 systemctl mask --quiet apt-daily.timer apt-daily.service apt-daily-upgrade.timer apt-daily-upgrade.service \
   unattended-upgrades.service motd-news.timer update-notifier-download.timer ua-timer.timer fwupd-refresh.timer
-# On Ubuntu the SSM agent is a snap, which updates itself unless it is held.
+# On Ubuntu the SSM agent is a snap, which updates itself unless it is held. It runs this script, so it must not restart.
 if [ -e /run/snapd.socket ]; then
   timeout 300 snap wait system seed.loaded
   snap refresh --hold >/dev/null
@@ -37,6 +39,10 @@ until apt-get update --quiet; do
   attempts=$((attempts + 1))
   sleep 10
 done
+# A new kernel is a new package, which only dist-upgrade installs. It first boots on the image's test instance.
+# Phased updates would reach only some regions' bakes, at random. Security updates are never phased.
+apt-get dist-upgrade --quiet --yes --option APT::Get::Never-Include-Phased-Updates=true
+apt-get clean
 apt-get install --quiet --yes \
   ca-certificates chrony e2fsprogs iproute2 netbase openssl rsyslog rsyslog-relp udev unzip util-linux xfsprogs
 
