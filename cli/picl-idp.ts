@@ -53,7 +53,7 @@ await runCommandLine('Runs a Firefox Sync server, with its own accounts, on this
   ),
   projectCommand(
     'deploy-policy',
-    'Writes the IAM policies that deploy would create.',
+    'Writes or uploads the IAM policies that deploy would create.',
     () => import('./account-setup/deploy-policy-command.ts'),
   ),
   projectCommand('release', 'Shows the release, and bakes, records and prunes its AMIs.', () => import('./release.ts')),

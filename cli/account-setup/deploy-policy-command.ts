@@ -1,25 +1,71 @@
-/** `picl-idp deploy-policy`: writes the IAM policies of a deploy, for an administrator who uploads them by hand. */
+/** `picl-idp deploy-policy`: writes the IAM policies of a deploy to files, or uploads them. */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { Command } from 'commander';
-import { reportConfigErrors } from '../project/report-errors.ts';
+import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
+import { neededBakes } from '../images/needed.ts';
+import { runApp } from '../project/app.ts';
+import { loadEnvironment } from '../project/environments.ts';
+import { exitOnError, reportConfigErrors } from '../project/report-errors.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../topology/assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { boundaryFiles } from './boundary.ts';
 import { deployPolicyFiles } from './deploy-policy.ts';
+import { applyBoundaryPolicy, applyDeployPolicy, readAccountSetup } from './setup.ts';
 
-export const program = new Command('picl-idp deploy-policy')
-  .description('Writes the deploy policy and the permissions boundary that the templates need. Does not call AWS.')
-  .option('--json', 'print the paths as JSON', false)
-  .action(({ json }: { json: boolean }) =>
-    reportConfigErrors(() => {
-      const stacks = synthesizeWorkingTree();
-      const files = { ...deployPolicyFiles(stacks), ...boundaryFiles(stacks) };
-      for (const [path, text] of Object.entries(files)) {
-        mkdirSync(dirname(path), { recursive: true });
-        writeFileSync(path, text);
-      }
-      const paths = Object.keys(files);
-      console.log(json ? JSON.stringify(paths) : paths.map((path) => `wrote ${path}`).join('\n'));
-    }),
+const UPLOAD_OUTCOMES = { missing: 'created', outdated: 'updated', current: 'unchanged' } as const;
+
+export const program: Command = new Command('picl-idp deploy-policy')
+  .description('Writes the deploy policy and the permissions boundary that the templates need.')
+  .option('--upload <environment>', "create or extend them in this environment's account instead, as deploy does")
+  .option('--json', 'print the result as JSON', false)
+  .action(({ upload, json }: { upload?: string; json: boolean }) =>
+    upload === undefined
+      ? reportConfigErrors(() => writePolicies(json))
+      : exitOnError(program, uploadPolicies(upload, json)),
   );
+
+function writePolicies(json: boolean): void {
+  const stacks = synthesizeWorkingTree();
+  const files = { ...deployPolicyFiles(stacks), ...boundaryFiles(stacks) };
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+  }
+  const paths = Object.keys(files);
+  console.log(json ? JSON.stringify(paths) : paths.map((path) => `wrote ${path}`).join('\n'));
+}
+
+/** Unlike an upload of the files, this keeps other projects' statements, and makes the deploy policy require the boundary. */
+async function uploadPolicies(name: string, json: boolean): Promise<void> {
+  const environment = loadEnvironment(name);
+  const bakes = neededBakes(process.cwd(), environment);
+  if (!json) console.log('synthesizing the templates');
+  const allStacks = synthesize({ bakesService: bakes.some(({ kinds }) => kinds.includes('service')) });
+  const pipelineStacks = allStacks
+    .filter((stack) => stack.environment === undefined && stack.account === environment.account)
+    .filter((stack) => bakes.some(({ region }) => region === stack.region));
+  const setup = await readAccountSetup([...stacksOf(allStacks, name), ...pipelineStacks], allStacks);
+  await applyDeployPolicy(setup);
+  await applyBoundaryPolicy(setup);
+  const policy = UPLOAD_OUTCOMES[setup.policy];
+  const boundary = UPLOAD_OUTCOMES[setup.boundary];
+  console.log(
+    json ? JSON.stringify({ policy, boundary }) : `deploy policy: ${policy}\npermissions boundary: ${boundary}`,
+  );
+}
+
+/** The policies must cover the templates as they will be after the bake. */
+function synthesize({ bakesService }: { readonly bakesService: boolean }): readonly AssembledStack[] {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-policy-'));
+  try {
+    const variables = { CDK_VALIDATION: 'false', [BEFORE_BAKE_VARIABLE]: bakesService ? 'service' : '' };
+    const { succeeded, messages } = runApp(process.cwd(), folder, variables);
+    if (!succeeded) throw new Error(`the templates could not be synthesized:\n${messages}`);
+    return readAssembly(folder);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
