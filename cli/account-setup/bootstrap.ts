@@ -5,6 +5,7 @@ import { withClient } from '../../app/platform/aws.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import { findStack } from '../aws/deployed-stack.ts';
 import { readParameter } from '../aws/ssm-parameter.ts';
+import { quoteForShell } from '../project/child.ts';
 import { findDependentProject, readOptionalJson } from '../project/root.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
@@ -80,8 +81,7 @@ export function bootstrapArguments(state: BootstrapState): readonly string[] {
 /** The same as a shell command. */
 export function bootstrapCommand(state: BootstrapState): string {
   // Tags may contain spaces.
-  const quote = (word: string) => (/^[\w:/=.@+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-  return `npx cdk ${bootstrapArguments(state).map(quote).join(' ')}`;
+  return `npx cdk ${bootstrapArguments(state).map(quoteForShell).join(' ')}`;
 }
 
 /** The execution role's policies once the region is bootstrapped. The deploy policy replaces `AdministratorAccess`. */

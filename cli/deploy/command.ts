@@ -19,7 +19,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
   return new Command('deploy')
     .description('Deploys these sources to an environment, region by region, and rolls back a release that fails.')
     .argument('<environment>', 'for example prod')
-    .addOption(new Option('--plan', 'print the plan, and change nothing').conflicts('unlock'))
+    .addOption(new Option('--plan', 'print the plan and its commands, and change nothing').conflicts('unlock'))
     .option('--yes', 'do not ask for confirmation')
     .addOption(rollback.conflicts(['accept', 'retry', 'allowOlder', 'allowIrreversible', 'deferRestarts']))
     .option('--unlock', 'take over the lock of a deploy that was killed')

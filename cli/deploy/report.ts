@@ -1,7 +1,7 @@
 /** Prints the plan, progress and result of `picl-idp deploy`, as text or as one JSON event per line. */
 
 import type { Output } from '../../app/cli/options.ts';
-import { type PrintedStep, totalMinutes } from '../plan/step.ts';
+import { numberedScriptLines, type PrintedStep, totalMinutes } from '../plan/step.ts';
 import { describeVersion, type SourceVersion, versionOf } from './source-version.ts';
 
 export interface PrintedPlan {
@@ -44,8 +44,10 @@ const OUTCOME_TEXTS: Readonly<Record<Result['outcome'], string>> = {
 export function createReporter(environment: string, json: boolean, output: Output): Reporter {
   const emit = (event: object, lines: readonly string[], print = output.log) =>
     json ? output.log(JSON.stringify(event)) : print(lines.join('\n'));
+  let plannedSteps: readonly PrintedStep[] = [];
   return {
     plan: (plan) => {
+      plannedSteps = plan.steps;
       const minutes = totalMinutes(plan.steps);
       const steps = plan.steps.map(
         (step, index) => `${index + 1}. ${step.title} (${step.minutes ? `${step.minutes} min` : 'manual'})`,
@@ -72,6 +74,8 @@ export function createReporter(environment: string, json: boolean, output: Outpu
     result: (result) => {
       const { outcome, summary = OUTCOME_TEXTS[outcome], cause, notes = [], filesToCommit } = result;
       const lines = [
+        // The commands wait for the result, because those of a refused plan could lose data.
+        ...(outcome === 'planned' ? commandLines(plannedSteps) : []),
         `${environment} ${summary}${cause === undefined ? '.' : `: ${cause}`}`,
         ...section('Still to do', notes),
         ...section('Commit these files, which record the baked images', filesToCommit),
@@ -79,6 +83,19 @@ export function createReporter(environment: string, json: boolean, output: Outpu
       emit({ event: 'result', environment, ...result }, lines, cause === undefined ? output.log : output.error);
     },
   };
+}
+
+/** The steps of a rollback have no commands. */
+function commandLines(steps: readonly PrintedStep[]): readonly string[] {
+  if (steps.every(({ commands }) => commands.length === 0)) return [];
+  return [
+    '',
+    'To do this without picl-idp deploy, run these commands in order, and continue only when each has succeeded.',
+    'They give no lock, deploy record or rollback, and check neither log routers nor existing users: see docs/aws/cdk-deploy.md.',
+    '',
+    ...numberedScriptLines(steps),
+    '',
+  ];
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {

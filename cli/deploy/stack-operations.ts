@@ -9,7 +9,7 @@ import { explain } from '../../app/platform/explain.ts';
 import { poll } from '../../app/platform/wait-for-condition.ts';
 import { findStack } from '../aws/deployed-stack.ts';
 import { printBakeLog } from '../images/bake-log.ts';
-import { runCdk } from '../project/child.ts';
+import { quoteForShell, runCdk } from '../project/child.ts';
 import { readOptionalJson } from '../project/root.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';
@@ -32,8 +32,19 @@ export const INSTANCE_LAYERS: readonly (string | undefined)[] = ['logs', 'servic
 const UPDATE_ROLLBACK_FAILED = 'UPDATE_ROLLBACK_FAILED';
 /** For this long, `DescribeStacks` may still return the status from before a request. */
 const STALE_STATUS_MS = 30_000;
+export const CDK_OPTIONS = ['--require-approval', 'never', '--concurrency', '4'];
 /** An empty `--tags` overrides the CDK's setting, which would replace the tags by which the stacks are found. */
-const CDK_OPTIONS = ['--require-approval', 'never', '--concurrency', '4', '--tags', ''];
+const NO_TAGS = ['--tags', ''];
+
+/** The options with which a printed `cdk deploy` has the effect of `deployStacks`, as shell words. */
+export function printedCdkOptions({ assembly, force }: { assembly: string | undefined; force: boolean }): string[] {
+  return [
+    ...CDK_OPTIONS,
+    ...(assembly === undefined ? [] : ['--app', assembly]),
+    ...(force ? ['--force'] : []),
+    ...(ignoredTagWarnings().length > 0 ? NO_TAGS : []),
+  ].map(quoteForShell);
+}
 
 export function ignoredTagWarnings(): readonly string[] {
   return ['cdk.json', join(homedir(), '.cdk.json')]
@@ -73,7 +84,7 @@ export async function deployStacks(
   const startTime = Date.now();
   const failures: string[] = [];
   try {
-    await runCdk(['deploy', ...selection, ...CDK_OPTIONS], (line) => {
+    await runCdk(['deploy', ...selection, ...CDK_OPTIONS, ...NO_TAGS], (line) => {
       if (/AWS::CloudFormation::Stack|_FAILED|deploying\.\.\.|[✅❌]/.test(line)) log(line.trim());
       if (/\| (CREATE|UPDATE)_FAILED/.test(line)) failures.push(line.trim().replaceAll(/ +/g, ' '));
     });

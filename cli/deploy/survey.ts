@@ -12,7 +12,6 @@ import { releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { followUp, type PlanInput, type Step } from '../plan/step.ts';
 import { refusalsIn } from '../review/refused.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { deployPolicyFile } from '../topology/stores.ts';
 import type { AccountState } from './account-state.ts';
 import { archiveOfDeployed, haveSameRelease } from './archive.ts';
 import type { Context } from './context.ts';
@@ -22,6 +21,7 @@ import { type Archive, type DeployRecord, haveSameImages, isReplacingRelease } f
 import type { SchemaState } from './schema.ts';
 import { type Downgrade, findDowngrade, type SourceVersion } from './source-version.ts';
 import type { Sources } from './sources.ts';
+import { printedCdkOptions } from './stack-operations.ts';
 import { type StoreSurvey, surveyStore } from './store-state.ts';
 import { type SyncSurvey, surveySync } from './sync-state.ts';
 
@@ -49,7 +49,7 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
   const comparison = await compareWithDeployed(state, sources);
   const store = await surveyStore(context, state, stacks);
   const sync = await surveySync(context, state, stacks);
-  const planInput = await buildPlanInput(context.environment, state, sources, { setup, comparison, store, sync });
+  const planInput = await buildPlanInput(context, state, sources, { setup, comparison, store, sync });
   const rollbackTarget = findRollbackTarget(state, sources, store, sync);
 
   const steps = [...planDeploy(planInput)];
@@ -81,14 +81,14 @@ interface Findings extends Pick<Survey, 'setup' | 'comparison'> {
 }
 
 async function buildPlanInput(
-  environment: Environment,
+  { environment, options }: Context,
   { deployed, record }: AccountState,
   sources: Sources,
   { setup, comparison, store, sync }: Findings,
 ): Promise<PlanInput> {
-  const { name, account } = environment;
+  const { name } = environment;
   const { current, rollout, logSetup } = record.value;
-  const { stacks, allStacks } = sources;
+  const { stacks } = sources;
   const { isFirstDeploy } = store;
   const hasUnfinishedRollout = rollout !== undefined;
   // With `images: 'built'`, CloudFormation builds the AMIs during the deploy. Otherwise they are baked beforehand.
@@ -114,7 +114,7 @@ async function buildPlanInput(
     after: stacks.map(comparable),
     changed,
     refusals: refusalsIn(name, comparison),
-    setup: { ...setup, policyFile: deployPolicyFile(account, allStacks) },
+    setup: { ...setup, upload: { environment: name } },
     bakes: sources.bakes,
     buildsImages: stacksBuildImages && !isFirstDeploy && !haveSameImages(deployed, stacks),
     isFirstDeploy,
@@ -130,6 +130,10 @@ async function buildPlanInput(
       after: cassandraVersionLookup,
     },
     base: current?.commit,
+    cdkOptions: printedCdkOptions({
+      assembly: options.assembly,
+      force: changed.some((stack) => isDeployed(stack, deployed)),
+    }),
   };
 }
 

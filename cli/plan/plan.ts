@@ -6,7 +6,7 @@ import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../topo
 import { cassandraJoinSteps, cassandraRemoveSteps, cassandraRestartSteps } from './cassandra-steps.ts';
 import { accountSteps, bakeSteps } from './setup-steps.ts';
 import { createStackQueue, isServingStack, type StackQueue } from './stack-queue.ts';
-import { commandStep, followUp, type PlanInput, type Step, WATCH_MINUTES } from './step.ts';
+import { commandStep, followUp, type PlanInput, type Step, stepsOfKind, WATCH_MINUTES } from './step.ts';
 import { auroraSteps, initSteps, migrationSteps, regionRemovalSteps, storeMoveSteps } from './store-steps.ts';
 import {
   renamesSyncNode,
@@ -19,6 +19,7 @@ import {
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
 /** A change to these layers cannot affect requests, so it needs no smoke test. */
 const PASSIVE_LAYERS: readonly (string | undefined)[] = ['monitoring', 'lifetime', 'generators'];
+const BOOT_NOTE = 'the instances may still be booting, so if a command below fails, repeat it for up to 10 minutes';
 
 /** @returns no steps if the environment is up to date. */
 export function planDeploy(input: PlanInput): readonly Step[] {
@@ -50,11 +51,15 @@ export function servingRegionsIn(stacks: readonly AssembledStack[]): readonly st
 }
 
 function firstDeploySteps(input: PlanInput, queue: StackQueue): readonly Step[] {
-  return [
+  const stackSteps = [
     ...queue.deployLayers('secrets'),
     // No stack depends on the peering, but instances in the second region need it when they boot.
     ...queue.deployLayers('peering', 'images'),
     ...queue.finish(),
+  ];
+  const lastDeploy = stepsOfKind(stackSteps, 'deploy').at(-1);
+  return [
+    ...stackSteps.map((step) => (step === lastDeploy ? { ...step, afterwards: BOOT_NOTE } : step)),
     ...logsSteps(input),
     ...initSteps(input),
     ...syncInitSteps(input),

@@ -9,28 +9,13 @@ import { manualStep, type PlanInput, type SetupNeeds, type Step } from './step.t
 export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeeds): readonly Step[] {
   const { account } = accountAndRegionOf(stacks);
   const policies = [
-    {
-      kind: 'policy',
-      title: 'deploy policy',
-      state: setup.policy,
-      arn: deployPolicyArn(account),
-      file: setup.policyFile,
-    },
-    {
-      kind: 'boundary',
-      title: 'permissions boundary',
-      state: setup.boundary,
-      arn: boundaryArn(account),
-      file: BOUNDARY_FILE,
-    },
+    { kind: 'policy', title: 'deploy policy', state: setup.policy },
+    { kind: 'boundary', title: 'permissions boundary', state: setup.boundary },
   ] as const;
-  const uploads = policies.flatMap(({ kind, title, state = 'current', arn, file }): readonly Step[] => {
+  const uploads = policies.flatMap(({ kind, title, state = 'current' }): readonly Step[] => {
     if (state === 'current') return [];
-    const [verb, upload] =
-      state === 'missing'
-        ? ['create', `create-policy --policy-name ${nameInArn(arn)}`]
-        : ['update', `create-policy-version --policy-arn ${arn} --set-as-default`];
-    const commands = ['npx picl-idp deploy-policy', `aws iam ${upload} --policy-document file://${file}`];
+    const verb = state === 'missing' ? 'create' : 'update';
+    const commands = uploadCommands(kind, account, setup);
     return [{ title: `${verb} the ${title}`, minutes: 1, commands, account, action: { kind } }];
   });
   const bootstraps = setup.bootstraps.map(
@@ -43,6 +28,18 @@ export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeed
     }),
   );
   return [...uploads, ...bootstraps];
+}
+
+function uploadCommands(kind: 'policy' | 'boundary', account: string, setup: SetupNeeds): readonly string[] {
+  const { upload } = setup;
+  if ('environment' in upload) return [`npx picl-idp deploy-policy --upload ${upload.environment}`];
+  const arn = kind === 'policy' ? deployPolicyArn(account) : boundaryArn(account);
+  const file = kind === 'policy' ? upload.policyFile : BOUNDARY_FILE;
+  const operation =
+    setup[kind] === 'missing'
+      ? `create-policy --policy-name ${nameInArn(arn)}`
+      : `create-policy-version --policy-arn ${arn} --set-as-default`;
+  return ['npx picl-idp deploy-policy', `aws iam ${operation} --policy-document file://${file}`];
 }
 
 export function bakeSteps({ name, after, bakes }: PlanInput): readonly Step[] {

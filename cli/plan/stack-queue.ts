@@ -43,8 +43,8 @@ export function isServingStack({ layer }: Pick<AssembledStack, 'layer'>): boolea
   return layer === 'services' || layer === 'box';
 }
 
-export function createStackQueue(input: Pick<PlanInput, 'before' | 'after' | 'changed' | 'refusals'>): StackQueue {
-  const { before, after, changed, refusals } = input;
+export function createStackQueue(input: PlanInput): StackQueue {
+  const { before, after, changed, refusals, cdkOptions = [] } = input;
   const workarounds = refusals.flatMap(({ commands = [], isMatterOfOrder }) => (isMatterOfOrder ? [] : commands));
   const recreated = after.filter((stack) => deletionCommands(stack).every((command) => workarounds.includes(command)));
   const existing = before.filter(({ name }) => !named(name, recreated));
@@ -67,7 +67,7 @@ export function createStackQueue(input: Pick<PlanInput, 'before' | 'after' | 'ch
   const deployStep = (stacks: readonly AssembledStack[]): Step => ({
     title: `deploy ${describeStacks(stacks)}`,
     minutes: longestChainMinutes(stacks, (name) => named(name, existing) !== undefined),
-    commands: waveCommands({ act: 'deploy', stacks }, after),
+    commands: waveCommands({ act: 'deploy', stacks }, after).map((command) => [command, ...cdkOptions].join(' ')),
     action: { kind: 'deploy', stacks },
   });
   /** One `cdk deploy` orders its stacks by dependency, so only a removed export needs another step. */

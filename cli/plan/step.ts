@@ -1,5 +1,6 @@
 /** The input and the steps of the planner. `npm run review` prints the steps, and `picl-idp deploy` runs them. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { BakeLocation } from '../../regions/derived.ts';
 import type { StoreKind } from '../../regions/schema.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
@@ -41,11 +42,14 @@ export interface PlanInput extends BeforeAfter {
   readonly releases: ReleasesBeforeAfter;
   /** The commit of `before`, if it is known. */
   readonly base: string | undefined;
+  /** Shell words that are appended to each printed `cdk deploy`. @default [] */
+  readonly cdkOptions?: readonly string[];
 }
 
 export interface SetupNeeds {
   readonly policy: 'current' | 'missing' | 'outdated';
-  readonly policyFile: string;
+  /** How the printed commands upload the policies: as files with the AWS CLI, or merged for an environment. */
+  readonly upload: { readonly policyFile: string } | { readonly environment: string };
   /** The state of the permissions boundary. @default 'current' */
   readonly boundary?: SetupNeeds['policy'];
   /** The `cdk bootstrap` command of each region that needs one. */
@@ -104,6 +108,14 @@ export function scriptLines(steps: readonly PrintedStep[]): readonly string[] {
   return steps.flatMap(({ commands, afterwards }) =>
     afterwards === undefined ? commands : [...commands, `# ${afterwards}`],
   );
+}
+
+/** Like `scriptLines`, with numbered titles as comments. Consecutive steps with the same commands share them. */
+export function numberedScriptLines(steps: readonly PrintedStep[]): readonly string[] {
+  return steps.flatMap((step, index) => {
+    const sharesCommands = isDeepStrictEqual(step.commands, steps[index + 1]?.commands);
+    return [`# ${index + 1}. ${step.title}`, ...(sharesCommands ? [] : scriptLines([step]))];
+  });
 }
 
 /** A step that runs one `picl-idp` command. */

@@ -145,7 +145,7 @@ function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: 
   const bootstraps = newRegions.map((region) => ({ region, command: bootstrapCommand({ account, region }) }));
   const policyFile = deployPolicyFile(account, comparison.after);
   const boundary = inferBoundary(account, comparison);
-  if (deployedRegions.size === 0) return { policy: 'missing', policyFile, boundary, bootstraps };
+  if (deployedRegions.size === 0) return { policy: 'missing', upload: { policyFile }, boundary, bootstraps };
   const isFileChanged =
     policyFile === DEPLOY_POLICY_FILES.mysql ? sources.isMysqlPolicyChanged : sources.isDeployPolicyChanged;
   const statementsOf = (all: readonly AssembledStack[]) =>
@@ -154,7 +154,7 @@ function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: 
     newRegions.length > 0 ||
     policyFile !== deployPolicyFile(account, comparison.before) ||
     (isFileChanged ?? !covers(statementsOf(comparison.before), statementsOf(comparison.after)));
-  return { policy: isOutdated ? 'outdated' : 'current', policyFile, boundary, bootstraps };
+  return { policy: isOutdated ? 'outdated' : 'current', upload: { policyFile }, boundary, bootstraps };
 }
 
 function inferBoundary(account: string, { before, after }: BeforeAfter): SetupNeeds['policy'] {
