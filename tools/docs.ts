@@ -8,6 +8,7 @@ import { BOUNDARY_FILE } from '../cli/account-setup/boundary.ts';
 import { reportConfigErrors } from '../cli/project/report-errors.ts';
 import { DEPLOY_POLICY_FILES } from '../cli/topology/stores.ts';
 import { synthesizeWorkingTree } from '../cli/topology/synthesize-now.ts';
+import { CDK_DEPLOY_PAGE, withPlannedCommands } from './docs/cdk-deploy-page.ts';
 import { generateDocuments } from './docs/documents.ts';
 import { PRICE_TABLE, renderPriceTable } from './docs/price-table.ts';
 import { referencePages } from './docs/reference-pages.ts';
@@ -17,6 +18,7 @@ await reportConfigErrors(async () => {
   const documents: Readonly<Record<string, string>> = {
     ...(await generateDocuments(synthesizeWorkingTree())),
     ...referencePages(),
+    [CDK_DEPLOY_PAGE]: withPlannedCommands(readFileSync(CDK_DEPLOY_PAGE, 'utf8')),
     'docs/operations/region-failures.md': renderRegionFailuresPage(),
     ...(process.argv.includes('--prices') && {
       'docs/aws.md': readFileSync('docs/aws.md', 'utf8').replace(PRICE_TABLE, renderPriceTable),

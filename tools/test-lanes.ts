@@ -60,6 +60,7 @@ export const NOT_QUICK = {
     'test/cli/cost-table.test.ts',
     'test/cli/review/changes.test.ts',
     'test/cli/review/operator-steps.test.ts',
+    'test/docs/cdk-deploy.test.ts',
     'test/lib/cdk/library.test.ts',
     'test/lib/image/not-baked.test.ts',
     'test/stacks/preflight.test.ts',

@@ -1,8 +1,9 @@
 /** Prices the environments that `picl-idp init --users` writes, for the table in docs/aws.md. */
 
-import { buildEnvironment, type Topology } from '../../cli/init/environment.ts';
+import type { Topology } from '../../cli/init/environment.ts';
 import { estimate } from '../../cli/init/estimate.ts';
 import { fitsBox, fitsOneSyncNode, mostUsers } from '../../cli/init/sizing.ts';
+import { exampleEnvironment, exampleTopology } from './example-environment.ts';
 
 export const PRICE_TABLE = /^\| users \| size \|.*\n(?:\|.*\n)+/m;
 
@@ -16,7 +17,6 @@ const ROWS = [
   [400_000, 'one-region'],
   [2_000_000, 'two-regions'],
 ] as const;
-const REGIONS = { 'us-east-1': 'use1', 'us-west-2': 'usw2', 'us-east-2': 'use2' };
 
 const format = (count: number) => count.toLocaleString('en-US');
 
@@ -25,15 +25,7 @@ export function renderPriceTable(): string {
     users === 1 ? 'idle' : format(users),
     `\`${size}\``,
     ...POPULATIONS.map((population) => {
-      const regions = Object.keys(REGIONS).slice(0, size === 'two-regions' ? 3 : 1);
-      const topology: Topology = {
-        users,
-        population,
-        size,
-        regions,
-        store: size === 'box' ? 'sqlite' : 'cassandra',
-        sync: true,
-      };
+      const topology: Topology = { ...exampleTopology(size), users, population };
       return fitsOneSyncNode(topology) ? `$${format(priceOf(topology))}` : 'too many for one Sync database';
     }),
   ]);
@@ -47,18 +39,5 @@ export function renderPriceTable(): string {
 }
 
 function priceOf(topology: Topology): number {
-  const zones = Object.entries(REGIONS).flatMap(([region, prefix]) =>
-    [1, 2, 4].map((number, index) => ({ name: region + 'abc'[index], id: `${prefix}-az${number}` })),
-  );
-  const answers = {
-    ...topology,
-    name: 'prod',
-    account: '123456789012',
-    domain: 'example.com',
-    mailbox: 'ops@example.com',
-    publicZone: { id: 'ZEXAMPLE00', name: 'example.com' },
-    zones,
-    security: { trail: 'create', ...(topology.size !== 'box' && { isolateDbwriters: true }) },
-  } as const;
-  return estimate(buildEnvironment(answers, []), topology).dollarsAMonth;
+  return estimate(exampleEnvironment(topology), topology).dollarsAMonth;
 }

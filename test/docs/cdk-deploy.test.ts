@@ -1,0 +1,13 @@
+/** Tests that the commands in docs/aws/cdk-deploy.md are the planner's. */
+
+import { readFileSync } from 'node:fs';
+import { expect, test } from '@jest/globals';
+import { CDK_DEPLOY_PAGE, withPlannedCommands } from '../../tools/docs/cdk-deploy-page.ts';
+
+const page = readFileSync(CDK_DEPLOY_PAGE, 'utf8');
+
+test('the page has the current commands: npm run docs updates it', () =>
+  expect(page).toBe(withPlannedCommands(page.replaceAll(/^npx .*\n/gm, ''))));
+
+test('a page without a generated block is an error', () =>
+  expect(() => withPlannedCommands(page.replace('block: box', ''))).toThrow('has no block that starts with'));
