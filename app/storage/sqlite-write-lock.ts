@@ -16,9 +16,12 @@ const MAX_WAIT_MS = 2000;
 export interface WriteLock {
   /** Receives any error. After one that a lock has caused, statements do not block until that lock is released. */
   noteFailure(error: unknown): void;
-  /** Resolves once the lock that caused the error is released. Rejects with the error after a timeout, or if no lock caused it. */
-  waitAfter(error: unknown): Promise<void>;
-  /** Runs `write`, and runs it again if it had to wait for the lock. */
+  /**
+   * Returns the function that one write calls after each failed attempt, since another program can take a released
+   * lock first. It resolves once the lock is released, and rejects with the error after a timeout, or if no lock caused it.
+   */
+  createWaiter(): (error: unknown) => Promise<void>;
+  /** Repeats `write` until it gets the lock, or its wait times out. */
   run<Value>(write: () => Value | Promise<Value>): Promise<Value>;
 }
 
@@ -46,18 +49,24 @@ export function watchWriteLock(database: DatabaseSync): WriteLock {
     isReleasedInTime ??= withTimeout(pollUntilReleased(), MAX_WAIT_MS).catch(() => false);
     return isReleasedInTime;
   };
-  const waitAfter = async (error: unknown) => {
-    if (!(await watchForRelease(error))) throw error;
+  const createWaiter = () => {
+    let deadline: number | undefined;
+    return async (error: unknown) => {
+      deadline ??= performance.now() + MAX_WAIT_MS;
+      if (performance.now() > deadline || !(await watchForRelease(error))) throw error;
+    };
   };
   return {
     noteFailure: (error) => void watchForRelease(error),
-    waitAfter,
+    createWaiter,
     run: async (write) => {
-      try {
-        return await write();
-      } catch (error) {
-        await waitAfter(error);
-        return write();
+      const waitAfter = createWaiter();
+      for (;;) {
+        try {
+          return await write();
+        } catch (error) {
+          await waitAfter(error);
+        }
       }
     },
   };

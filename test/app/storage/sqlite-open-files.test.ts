@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { pino } from 'pino';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { createSqliteStore } from '../../../app/services/syncstorage/store/store.ts';
@@ -232,6 +232,40 @@ describe.each([
     expect(await Promise.race([writes, wait(100, 'waiting')])).toBe('waiting');
     other.exec('COMMIT');
     expect(await writes).toEqual([true, true, true]);
+  });
+
+  /** Another program that has the lock, and takes it again each time that the service has just found it free. */
+  function competeForLock(times: number) {
+    const other = new DatabaseSync(file);
+    const { exec } = DatabaseSync.prototype;
+    other.exec('BEGIN IMMEDIATE');
+    let wins = 0;
+    const spy = jest.spyOn(DatabaseSync.prototype, 'exec').mockImplementation(function (this: DatabaseSync, sql) {
+      const isProbe = sql === 'BEGIN IMMEDIATE; ROLLBACK';
+      if (isProbe && other.isTransaction) other.exec('COMMIT');
+      exec.call(this, sql);
+      if (!isProbe || wins === times) return;
+      other.exec('BEGIN IMMEDIATE');
+      wins += 1;
+    });
+    return {
+      wins: () => wins,
+      [Symbol.dispose]: () => {
+        spy.mockRestore();
+        other.close();
+      },
+    };
+  }
+
+  test('keep waiting if another program takes the released lock first', async () => {
+    using other = competeForLock(2);
+    expect(await service.write(2)).toBe(true);
+    expect(other.wins()).toBe(2);
+  });
+
+  test('reject a write if another program always takes the released lock first', async () => {
+    using _other = competeForLock(Number.POSITIVE_INFINITY);
+    expect(await service.write(2)).toBe(false);
   });
 
   test('are unhealthy until a lasting lock is released', async () => {

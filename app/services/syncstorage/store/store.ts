@@ -149,11 +149,13 @@ function createUserOperations(deps: Dependencies): UserOperations {
    */
   function* flushAndApply(uid: number): Task {
     yield flush(uid);
-    try {
-      yield* writer.applyCommittedBatch(uid);
-    } catch (error) {
-      yield writeLock.waitAfter(error);
-      yield* writer.applyCommittedBatch(uid);
+    const waitAfter = writeLock.createWaiter();
+    for (;;) {
+      try {
+        return yield* writer.applyCommittedBatch(uid);
+      } catch (error) {
+        yield waitAfter(error);
+      }
     }
   }
   /** A revocation does not wait in the user's queue, so the account may have been deleted while an upload was paused. */
@@ -162,13 +164,14 @@ function createUserOperations(deps: Dependencies): UserOperations {
   /** Waits for another program's lock itself, because the write runner does so only in a task's first step. */
   function* commitBatch(target: Target, batch: string): Task<number> {
     yield;
-    recheckRevocation(target);
-    try {
-      return writer.commitBatch(target, batch);
-    } catch (error) {
-      yield writeLock.waitAfter(error);
+    const waitAfter = writeLock.createWaiter();
+    for (;;) {
       recheckRevocation(target);
-      return writer.commitBatch(target, batch);
+      try {
+        return writer.commitBatch(target, batch);
+      } catch (error) {
+        yield waitAfter(error);
+      }
     }
   }
   return {

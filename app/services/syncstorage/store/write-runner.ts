@@ -17,22 +17,32 @@ interface WriteRunner {
   wrap(users: UserOperations): UserOperations;
 }
 
+interface StartedTask<Result> {
+  readonly task: Task<Result>;
+  readonly step: ReturnType<Task<Result>['next']>;
+}
+
 export function createWriteRunner({ file, openFiles, writeLock }: Dependencies): WriteRunner {
   const explain = (error: unknown) =>
     findSqliteError(error) === undefined ? error : (openFiles.problem() ?? explainWriteError(error, file));
 
   /** Restarts a task only if its first step meets the lock. After that step, its change may already be committed. */
-  function* runTask<Result>(start: () => Task<Result>): Task<Result> {
-    try {
+  function* runFirstStep<Result>(start: () => Task<Result>): Task<StartedTask<Result>> {
+    const waitAfter = writeLock.createWaiter();
+    for (;;) {
       const task = start();
-      let step: ReturnType<typeof task.next>;
       try {
-        step = task.next();
+        return { task, step: task.next() };
       } catch (error) {
         if (!isBusyError(error)) throw error;
-        yield writeLock.waitAfter(error);
-        return yield* start();
+        yield waitAfter(error);
       }
+    }
+  }
+
+  function* runTask<Result>(start: () => Task<Result>): Task<Result> {
+    try {
+      let { task, step } = yield* runFirstStep(start);
       // This is `yield*` for a task that has already begun.
       while (step.done !== true) {
         try {

@@ -5,6 +5,7 @@ import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { openSqlite } from '../../../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../../../app/storage/sql/migrate.ts';
 import { createSqlStore } from '../../../../app/storage/sql/store.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { accountOf, CREATED_AT, REQUESTER, sessionOf, tokenOf } from '../records.ts';
 import { runChild } from './children/run-child.ts';
 import { openEmbedded, reasonsLog, temporaryFile } from './temporary.ts';
@@ -13,7 +14,7 @@ const ROUNDS = 25;
 const PROCESSES = ['1', '2'];
 
 test('exactly one process wins each race, and no counter update is lost', async () => {
-  const { file, remove } = await temporaryFile();
+  const { file, remove } = await temporaryFile(memoryTmpdir());
   const connection = openSqlite({ file, readOnly: false });
   await migrateToLatest(connection.database);
   const store = createSqlStore({ connection, region: 'local', accountsHost: 'accounts.example', now: Date.now });
