@@ -28,7 +28,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     .option('--allow-irreversible', 'deploy a release that cannot be rolled back')
     .option('--defer-restarts', 'deploy although Cassandra nodes need a restart, which you run afterwards')
     .option('--accept <names...>', 'findings of the guard to accept: STACK/LOGICAL-ID or STACK')
-    .option('--skip-check <names...>', 'checks of the account or the templates to skip, by the names in their errors')
+    .option('--skip-check <names...>', 'checks to skip, by the names in their errors, or existing-user')
     .option(
       '--watch <seconds>',
       "how long to watch each region's alarms",

@@ -3,6 +3,8 @@
 import type { Clock } from '../../app/platform/wait-for-condition.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { CheckContext } from '../doctor/finding.ts';
+import type { Checks } from '../smoke-test/checks.ts';
+import type { ExistingUserService } from '../smoke-test/existing-user.ts';
 import type { SmokeResult } from '../smoke-test/smoke-test.ts';
 import type { Reporter, Result } from './report.ts';
 import type { RemoteStore, SchemaState } from './schema.ts';
@@ -39,6 +41,7 @@ export interface Services extends Pick<CheckContext, 'resolveNs' | 'resolveCaa'>
   /** @throws Error if the store is unreachable or not initialized. */
   readSchema(environment: Environment, store: RemoteStore): Promise<SchemaState>;
   runSmokeTest(environment: Environment, region: string): Promise<SmokeResult>;
+  readonly existingUser: ExistingUserService;
 }
 
 export interface Context {
@@ -50,9 +53,14 @@ export interface Context {
   readonly workFolder: string;
   /** @throws Error if another deploy has taken over the lock, or if a signal has interrupted this one. */
   assertLockHeld(): Promise<void>;
+  /**
+   * Set during a rollout that has a test account from before the release.
+   * @returns that account's checks, in which failures that the deploy did not cause count as skipped.
+   */
+  readonly verifyExistingUser?: ((region: string, smokeChecks: Checks) => Promise<Checks>) | undefined;
 }
 
-export type Outcome = Pick<Result, 'outcome' | 'summary' | 'cause' | 'notes'>;
+export type Outcome = Pick<Result, 'outcome' | 'summary' | 'cause' | 'notes' | 'unchecked'>;
 
 /** Formats the message of an error or a refusal: a heading, followed by indented lines. */
 export function listMessage(heading: string, lines: readonly string[]): string {

@@ -1,6 +1,7 @@
 /**
- * Decides whether a release has made a region less healthy. It compares three signals with their state before the
- * deploy: the smoke test, the log routers (the instances that receive the services' logs and metrics), and the alarms.
+ * Decides whether a release has made a region less healthy. It compares these signals with their state before the
+ * deploy: the smoke test, an existing user, the log routers (the instances that receive the services' logs and metrics),
+ * and the alarms.
  */
 
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
@@ -8,13 +9,20 @@ import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { explain } from '../../app/platform/explain.ts';
 import { stackName } from '../../lib/names.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
-import type { SmokeResult } from '../smoke-test/smoke-test.ts';
+import {
+  type Checks,
+  checkText,
+  hasFailure,
+  hasFinalFailure,
+  hasPassed,
+  isInconclusive,
+  keepEarlierFailures,
+  listProblems,
+} from '../smoke-test/checks.ts';
 import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { BadRelease, type Context, DeployRefused, type Outcome } from './context.ts';
 import { readStacks } from './deployed-stacks.ts';
 import { countUnhealthyRouters, ROUTER_BOOT_MS } from './log-routers.ts';
-
-type Checks = SmokeResult['checks'];
 
 export interface Health {
   readonly checks: Checks;
@@ -35,8 +43,8 @@ const SYNC_STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
 /** These checks load static content. If they fail while all others pass, waiting for a boot will not fix them. */
 const STATIC_CHECKS: readonly string[] = ['discovery', 'sign-in page'];
 /** A single failed request must neither roll back a release nor count as an existing outage. */
-const SMOKE_ATTEMPTS = 3;
-const RETRY_MS = 10_000;
+export const SMOKE_ATTEMPTS = 3;
+export const RETRY_MS = 10_000;
 const ALARM_POLL_MS = 20_000;
 /** A stack is complete before a new region's instances, or a box, have booted. */
 export const BOOT_TIMEOUT_MS = 10 * 60_000;
@@ -71,11 +79,15 @@ export async function verifyRegion(context: Context, region: string, before?: He
   // the health of a box's new instance, or of a region's first instances.
   const isBox = 'oneMachine' in context.environment.shape;
   const mayBeBooting = isBox || before === undefined;
-  const checks = await smokeTest(context, region, mayBeBooting ? BOOT_TIMEOUT_MS : 0);
-  const regressions = before === undefined ? [] : findRegressions(before.checks, checks);
-  if (regressions.length > 0)
-    throw new BadRelease(`the smoke test failed in ${region}: ${regressions.map(checkText).join('; ')}`);
+  const smokeChecks = await smokeTest(context, region, mayBeBooting ? BOOT_TIMEOUT_MS : 0);
+  if (before !== undefined) requireNoRegression(region, findRegressions(before.checks, smokeChecks));
+  const userChecks = (await context.verifyExistingUser?.(region, smokeChecks)) ?? [];
+  const checks = [...smokeChecks, ...userChecks];
   if (before !== undefined) {
+    requireNoRegression(
+      region,
+      userChecks.filter(({ verdict }) => verdict === 'failed'),
+    );
     // The routers publish the metric of crash loops, so they must work throughout the watch.
     await requireRouters(context, region, before);
     await watchAlarms(context, region, alarmsToWatch(before));
@@ -88,6 +100,12 @@ export async function verifyRegion(context: Context, region: string, before?: He
   const skipped = checks.filter(({ verdict }) => verdict === 'skipped').map(checkText);
   if (skipped.length > 0) context.reporter.log(`${region} skipped: ${skipped.join('; ')}`);
   return problems.map((problem) => `${region}: ${problem}`);
+}
+
+/** @throws BadRelease if there is a regression. */
+function requireNoRegression(region: string, regressions: Checks): void {
+  if (regressions.length > 0)
+    throw new BadRelease(`the smoke test failed in ${region}: ${regressions.map(checkText).join('; ')}`);
 }
 
 /** Tests an environment that needs no change, because matching templates do not show that it serves. */
@@ -155,40 +173,22 @@ export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[
 
 /** In a region that was already failing, only a check that used to pass counts against the release. */
 function findRegressions(before: Checks, after: Checks): Checks {
-  const usedToPass = (name: string) => before.some((check) => check.name === name && check.verdict === 'passed');
   const wasHealthy = !hasFailure(before);
   return after.filter(({ name, verdict }) => {
-    if (verdict === 'failed') return wasHealthy || usedToPass(name);
+    if (verdict === 'failed') return wasHealthy || hasPassed(before, name);
     // One skipped check counts too. Without a test account, most other checks cannot run, so the release is untested.
     const hasNoTestAccount = name === 'create account' && verdict === 'skipped';
-    return hasNoTestAccount && usedToPass(name);
+    return hasNoTestAccount && hasPassed(before, name);
   });
-}
-
-function hasFailure(checks: Checks): boolean {
-  return checks.some(({ verdict }) => verdict === 'failed');
-}
-
-/** Whether the test could not finish for a reason on the operator's side, and found no failure until then. */
-function isInconclusive(checks: Checks): boolean {
-  return !hasFailure(checks) && checks.some(({ verdict }) => verdict === 'inconclusive');
 }
 
 function withoutStaticChecks(checks: Checks): Checks {
   return checks.filter(({ name }) => !STATIC_CHECKS.includes(name));
 }
 
-/** Returns a line for each check that failed or was inconclusive. */
-function listProblems(checks: Checks): readonly string[] {
-  return checks.filter(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive').map(checkText);
-}
-
-function checkText({ name, detail }: Checks[number]): string {
-  return `${name}: ${detail}`;
-}
-
 /**
- * Repeats the smoke test until it passes, with at least `SMOKE_ATTEMPTS` attempts before it gives up.
+ * Repeats the smoke test until it passes, with at least `SMOKE_ATTEMPTS` attempts before it gives up. Only a
+ * final failure ends it sooner.
  * @param bootTimeoutMs how long to keep trying beyond that, while the services may still be booting.
  */
 async function smokeTest(
@@ -204,6 +204,7 @@ async function smokeTest(
     const [problem] = listProblems(checks);
     if (problem === undefined) return checks;
     combined = keepEarlierFailures(checks, combined);
+    if (hasFinalFailure(checks)) return combined;
     attempts.push(checks);
     if (attempts.length >= SMOKE_ATTEMPTS) {
       // If the services were up in all recent attempts, waiting for the rest of the boot timeout would not help.
@@ -218,17 +219,6 @@ async function smokeTest(
 /** Whether the checks found no problem except in static content. */
 function areServicesUp(checks: Checks): boolean {
   return listProblems(withoutStaticChecks(checks)).length === 0;
-}
-
-/**
- * Repeated attempts can run into a rate limit, which makes a check inconclusive and skips those that depend on it. That
- * must not hide a failure, so such a check keeps its earlier result if it had failed.
- */
-function keepEarlierFailures(latest: Checks, earlier: Checks): Checks {
-  return latest.map((check) => {
-    if (check.verdict === 'passed' || check.verdict === 'failed') return check;
-    return earlier.find(({ name, verdict }) => name === check.name && verdict === 'failed') ?? check;
-  });
 }
 
 async function watchAlarms(context: Context, region: string, ids: readonly string[]): Promise<void> {

@@ -13,11 +13,13 @@ import { requireSessionPlugin } from '../aws/port-session.ts';
 import { runCli } from '../project/child.ts';
 import { loadEnvironment } from '../project/environments.ts';
 import { systemClock } from '../project/this-process.ts';
+import { existingUser } from '../smoke-test/existing-user.ts';
 import { runSmokeTest } from '../smoke-test/smoke-test.ts';
 import { API_RULE_NAMES } from '../topology/api-rules.ts';
 import { readAccountState } from './account-state.ts';
 import { type Context, type DeployOptions, DeployRefused, type Outcome, type Services } from './context.ts';
 import { deploy } from './deploy.ts';
+import { deleteExistingUser, EXISTING_USER_CHECK } from './existing-user.ts';
 import { acquireLock, type Lock } from './lock.ts';
 import { NIGHTLY_DELETION_CHECK } from './objections.ts';
 import { ACCOUNT_CHECK_NAMES } from './prerequisites.ts';
@@ -41,6 +43,7 @@ const SERVICES: Services = {
   runCli,
   readSchema,
   runSmokeTest,
+  existingUser,
 };
 
 /** @returns the exit code. */
@@ -109,7 +112,10 @@ async function deployOrRollBack(context: Context): Promise<Outcome> {
   // A plan only reads, and a rollback cancels running updates instead of waiting for them.
   const waitForStacks = !options.plan && !options.rollback;
   const state = await reporter.step('read the account', () => readAccountState(context, { waitForStacks }));
-  return options.rollback ? planAndRollBack(context, state) : deploy(context, state);
+  // A run that throws is repeated, and the next run deletes the test account.
+  const outcome = await (options.rollback ? planAndRollBack(context, state) : deploy(context, state));
+  if (!options.plan) await deleteExistingUser(context, state.deployed);
+  return outcome;
 }
 
 function checkOptions(environment: Environment, { smokeTestRegions, skipCheck }: DeployOptions): void {
@@ -118,7 +124,8 @@ function checkOptions(environment: Environment, { smokeTestRegions, skipCheck }:
     [...servingRegions(environment).map(({ name }) => name), 'none'],
     smokeTestRegions,
   );
-  requireAmong('--skip-check', [...ACCOUNT_CHECK_NAMES, ...API_RULE_NAMES, NIGHTLY_DELETION_CHECK], skipCheck);
+  const checkNames = [...ACCOUNT_CHECK_NAMES, ...API_RULE_NAMES, NIGHTLY_DELETION_CHECK, EXISTING_USER_CHECK];
+  requireAmong('--skip-check', checkNames, skipCheck);
 }
 
 function requireAmong(option: string, allowed: readonly string[], values: readonly string[] = []): void {

@@ -21,6 +21,8 @@ export interface Result {
   readonly cause?: string;
   /** What is left for the operator. */
   readonly notes?: readonly string[];
+  /** Says why existing users were not checked, or only in part. */
+  readonly unchecked?: string | undefined;
   readonly filesToCommit: readonly string[];
 }
 
@@ -72,13 +74,14 @@ export function createReporter(environment: string, json: boolean, output: Outpu
     },
     log: (line) => emit({ event: 'log', line }, [`    ${line}`]),
     result: (result) => {
-      const { outcome, summary = OUTCOME_TEXTS[outcome], cause, notes = [], filesToCommit } = result;
+      const { outcome, summary = OUTCOME_TEXTS[outcome], cause, notes = [], unchecked, filesToCommit } = result;
       const lines = [
         // The commands wait for the result, because those of a refused plan could lose data.
         ...(outcome === 'planned' ? commandLines(plannedSteps) : []),
         `${environment} ${summary}${cause === undefined ? '.' : `: ${cause}`}`,
         ...section('Still to do', notes),
         ...section('Commit these files, which record the baked images', filesToCommit),
+        ...(unchecked === undefined ? [] : [unchecked]),
       ];
       emit({ event: 'result', environment, ...result }, lines, cause === undefined ? output.log : output.error);
     },

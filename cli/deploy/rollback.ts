@@ -26,6 +26,7 @@ import {
 import { deployedVersion, fingerprintOf, haveSameRelease, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, listMessage, type Outcome } from './context.ts';
+import { notChecked } from './existing-user.ts';
 import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
 import {
@@ -89,8 +90,9 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
     await cancelReleaseUpdates(context, deployed);
   }
   await rollBack(context, cause);
+  const unchecked = notChecked('this run has no test account from before the release');
   // A `cause` makes the command exit with 1, which is right only if the operator asked for a deploy.
-  return context.options.rollback ? { outcome: 'rolled-back' } : { outcome: 'rolled-back', cause };
+  return { outcome: 'rolled-back', unchecked, ...(context.options.rollback ? {} : { cause }) };
 }
 
 /** Cancels the running updates of those stacks that belong to the release. */

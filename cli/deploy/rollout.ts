@@ -8,28 +8,16 @@ import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
 import { runCli } from '../project/child.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodeIn } from '../topology/stores.ts';
-import { fingerprintOf, haveSameRelease } from './archive.ts';
+import { fingerprintOf } from './archive.ts';
+import { readBaselines } from './baseline.ts';
 import { BadRelease, type Context, listMessage, type Outcome } from './context.ts';
 import { isDeployed } from './deployed-stacks.ts';
 import { findStacks } from './environment-stacks.ts';
+import { prepareExistingUser } from './existing-user.ts';
 import { deleteStack } from './failed-creation.ts';
-import {
-  BOOT_TIMEOUT_MS,
-  checkRouters,
-  type Health,
-  isSelectedForSmokeTest,
-  readHealth,
-  verifyRegion,
-} from './health.ts';
+import { BOOT_TIMEOUT_MS, checkRouters, type Health, isSelectedForSmokeTest, verifyRegion } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
-import {
-  type Archive,
-  dataStackId,
-  isReplacingRelease,
-  type Rollout,
-  rolloutWithoutRelease,
-  serviceImagesOf,
-} from './record.ts';
+import { dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { rollBack } from './rollback.ts';
 import { afterMigrations, fullyMigrated } from './schema.ts';
 import { versionOf } from './source-version.ts';
@@ -58,9 +46,15 @@ export function followUpNotes(steps: readonly Step[]): readonly string[] {
 
 export async function rollOut(context: Context, survey: Survey): Promise<Outcome> {
   const { reporter } = context;
-  const { baseline, notes } = await reporter.step('record the deployed templates and their health', () =>
-    startRollout(context, survey),
-  );
+  const baseline = await reporter.step('read the health before the deploy', () => readBaselines(context, survey));
+  const existingUser = await prepareExistingUser(context, survey, baseline);
+  const rollout = await reporter.step('record the deployed templates', () => startRollout(survey, baseline));
+  const outcome = await runSteps({ ...context, verifyExistingUser: existingUser.verify }, survey, rollout);
+  return { ...outcome, unchecked: existingUser.describeUnchecked() };
+}
+
+async function runSteps(context: Context, survey: Survey, { baseline, notes }: Rollout): Promise<Outcome> {
+  const { reporter } = context;
   const steps = stepsOfKind(survey.steps, ...ROLLOUT_ACTIONS);
   // Only a region's last smoke test counts, because `sync init` can repair what an earlier one found.
   const failuresByRegion = new Map<string, readonly string[]>();
@@ -109,15 +103,8 @@ async function runVerifyStep(
   return [...smokeTestFailures, ...routerFailures];
 }
 
-async function startRollout(context: Context, survey: Survey): Promise<Rollout> {
+async function startRollout(survey: Survey, baseline: Rollout['baseline']): Promise<Rollout> {
   const { record, sources, planInput, steps, rollbackTarget, deployed, schema, syncSchema } = survey;
-  const baseline: Record<string, Health> = {};
-  for (const region of planInput.isFirstDeploy ? [] : servingRegionsIn(deployed)) {
-    const hasVerifyStep = steps.some(({ action }) => action.kind === 'verify' && action.region === region);
-    if (!hasVerifyStep || !isSelectedForSmokeTest(context, region)) continue;
-    const health = await findBaseline(context, survey, region);
-    if (health !== undefined) baseline[region] = health;
-  }
   const rollout: Rollout = {
     release: fingerprintOf(sources.stacks),
     sources: versionOf(sources),
@@ -131,43 +118,6 @@ async function startRollout(context: Context, survey: Survey): Promise<Rollout> 
   const syncNode = planInput.needsSyncInit ? undefined : syncNodeIn(sources.stacks);
   await record.update({ rollout, schema, syncSchema, syncNode, rejected: undefined, stackId: dataStackId(deployed) });
   return rollout;
-}
-
-/**
- * Returns the health that a region is compared with after the deploy. Usually that is its health now. If an unfinished
- * deploy has already changed the region, measuring again would make that deploy's failures look like old ones.
- */
-async function findBaseline(context: Context, survey: Survey, region: string): Promise<Health | undefined> {
-  const { record, sources, planInput, deployed } = survey;
-  const unfinished = record.value.rollout;
-  const recorded = unfinished?.baseline[region];
-  // A region that still runs the rollback target has not received the unfinished release, so it can be measured again.
-  if (recorded === undefined || runsRelease(region, deployed, unfinished?.from)) {
-    // A deploy that changes no stack cannot cause a regression, so it needs no baseline.
-    return planInput.changed.length > 0 ? readHealth(context, region) : undefined;
-  }
-
-  const isRerun = unfinished?.release === fingerprintOf(sources.stacks);
-  if (isRerun) return recorded;
-
-  // This is a different release, such as a fix. It must be as healthy as the one that a rollback would restore.
-  const healthNow = await readHealth(context, region);
-  // If the unfinished deploy has kept the release, a rollback would restore the one that runs now.
-  if (!isReplacingRelease(unfinished)) return healthNow;
-  // Otherwise it would restore the one that ran when the baseline was recorded.
-  return {
-    checks: recorded.checks,
-    unhealthyRouters: recorded.unhealthyRouters,
-    // Alarms take minutes to clear, so those that the unfinished release has set off must not count against the fix.
-    quietAlarms: healthNow.quietAlarms,
-  };
-}
-
-/** Whether a region's deployed stacks are those of an archived release. */
-function runsRelease(region: string, deployed: readonly AssembledStack[], release: Archive | undefined): boolean {
-  if (release === undefined) return false;
-  const isInRegion = (stack: AssembledStack) => stack.region === region;
-  return haveSameRelease(release.stacks.filter(isInRegion), deployed.filter(isInRegion));
 }
 
 /** @param isHealthy if false, the next run repeats the smoke tests instead of reporting that all is done. */

@@ -2,12 +2,16 @@
 
 import { Agent, buildConnector, type Dispatcher, fetch } from 'undici';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
+import { SERVICE_ERRORS } from '../../app/domain/accounts/service-errors.ts';
 import { explain } from '../../app/platform/explain.ts';
+import { tryParseJson } from '../../app/platform/json-depth.ts';
 import type { NodeWriter, OperatorWriter } from '../../app/storage/commands/table.ts';
-import { regionalName } from '../../lib/names.ts';
+import { accountsUrl, regionalName, tokensUrl } from '../../lib/names.ts';
+import { syncOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { runOnBox } from '../remote/box.ts';
 import { reachDbwriters } from '../remote/dbwriters.ts';
+import { CheckError } from './checks.ts';
 
 const REQUEST_TIMEOUT_MS = 30_000;
 /** Longer than the 60 s after which the load balancer responds with 504 for a dbwriter that hangs. */
@@ -19,12 +23,34 @@ const DETAIL_CHARACTERS_MAX = 200;
 const LOCAL_NETWORK_ERROR =
   /ENOTFOUND|EAI_AGAIN|ENETUNREACH|ENETDOWN|local issuer certificate|self-signed certificate in/;
 
-export class CheckError extends Error {
-  readonly verdict: 'failed' | 'skipped' | 'inconclusive';
-  constructor(verdict: CheckError['verdict'], detail: string) {
-    super(detail);
-    this.verdict = verdict;
-  }
+export interface SmokeTarget {
+  readonly accountsUrl: string;
+  readonly tokensUrl: string;
+  /** The environment's own storage node, if it has one. */
+  readonly storageUrl: string | undefined;
+  /** The address of the test account. */
+  readonly email: string;
+  readonly fetch: typeof globalThis.fetch;
+  readonly operator: Operator;
+}
+
+/** Connects to a region while `use` runs. @param accountName tells the test accounts' addresses apart. */
+export async function withTarget<Result>(
+  environment: Environment,
+  { region, accountName }: { readonly region: string; readonly accountName: string },
+  use: (target: SmokeTarget) => Promise<Result>,
+): Promise<Result> {
+  await using cleanup = new AsyncDisposableStack();
+  const dispatcher = cleanup.adopt(regionalDispatcher(environment, region), (agent) => agent.destroy());
+  return await use({
+    accountsUrl: accountsUrl(environment),
+    tokensUrl: tokensUrl(environment),
+    storageUrl: 'oneMachine' in environment.shape ? tokensUrl(environment) : syncOf(environment)?.nodeUrl,
+    // The SES mailbox simulator never bounces this address. It is fixed, so a run replaces what a killed run left.
+    email: `success+picl-idp-${accountName}@simulator.amazonses.com`,
+    fetch: checkedFetch(dispatcher),
+    operator: createOperator(environment, region, cleanup),
+  });
 }
 
 /** Connects to a region's load balancers. Requests keep the shared host name, which Hawk signatures cover. */
@@ -62,7 +88,10 @@ export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
     const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
     // The service's own errors are JSON. The firewall blocks addresses with a bad reputation, such as shared CI runners.
     const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));
-    throw new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', `${route} returned ${status} ${excerpt}`.trim());
+    // Three wrong passwords block the address, which would also fail the checks after a rollback.
+    const isFinal = Object(tryParseJson(body)).errno === SERVICE_ERRORS.INCORRECT_PASSWORD.errno;
+    const detail = `${route} returned ${status} ${excerpt}`.trim();
+    throw new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', detail, { isFinal });
   };
 }
 

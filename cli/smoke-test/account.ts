@@ -1,18 +1,51 @@
-/** The smoke test's checks of what a signed-in Firefox asks of the accounts service. */
+/** The smoke test's requests to the accounts service: creating a test account, and what a signed-in Firefox asks. */
 
 import { createPublicKey, randomBytes, verify } from 'node:crypto';
 import { decodeJwt } from 'jose';
 import { makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
-import type { AccountsClient, Session } from '../../app/client/client.ts';
+import { type AccountsClient, createAccountsClient, type Session } from '../../app/client/client.ts';
+import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import type { PublishedKey } from '../../app/domain/browserid/support-document.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { MINUTE_MS } from '../../app/platform/durations.ts';
+import type { SmokeTarget } from './access.ts';
+import { CheckError } from './checks.ts';
 
 export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
 
-interface AccountsTarget {
-  readonly accountsUrl: string;
-  readonly fetch: typeof globalThis.fetch;
+export function clientOf({ accountsUrl, fetch }: SmokeTarget): AccountsClient {
+  return createAccountsClient({ url: accountsUrl, fetch, retriesMax: 0 });
+}
+
+/** Replaces any account that an earlier run has left. */
+export async function invite({
+  operator,
+  email,
+}: SmokeTarget): Promise<{ readonly uid: string; readonly link: string }> {
+  const first = await operator.operatorInvite({ email });
+  if (first.outcome === 'link') return first;
+  await operator.operatorDelete({ account: email });
+  const second = await operator.operatorInvite({ email });
+  if (second.outcome === 'link') return second;
+  throw new CheckError('inconclusive', `cannot invite ${email} (${second.outcome}): another smoke test may be running`);
+}
+
+/** Sets a random password. */
+export async function acceptInvitation(
+  client: AccountsClient,
+  { email, link }: { readonly email: string; readonly link: string },
+): Promise<{ readonly password: string; readonly session: Session }> {
+  const { token = '', code = '' } = Object.fromEntries(new URL(link).searchParams);
+  const password = randomBytes(24).toString('base64url');
+  const accountResetToken = await client.verifyForgotCode(token, code);
+  const reset = { accountResetToken, email, newPassword: password, wantsSession: true, keys: true };
+  return { password, session: (await client.resetAccount(reset)) as Session };
+}
+
+/** Returns the id of the Sync key, which holds the key's hash and the time of its last change. */
+export async function readSyncKeyId(client: AccountsClient, { sessionToken }: Session, kB: string): Promise<string> {
+  const keyData = await client.scopedKeyData(sessionToken, FIREFOX_SYNC);
+  return deriveSyncKey({ kB, keysChangedAt: keyData[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 }).kid;
 }
 
 export async function checkCertificate(client: AccountsClient, { sessionToken, uid }: Session): Promise<void> {
@@ -31,7 +64,7 @@ export async function checkCertificate(client: AccountsClient, { sessionToken, u
 }
 
 export async function checkProfile(
-  { accountsUrl, fetch }: AccountsTarget,
+  { accountsUrl, fetch }: SmokeTarget,
   client: AccountsClient,
   { sessionToken, uid }: Session,
 ): Promise<void> {

@@ -8,7 +8,8 @@ import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { explain } from '../../app/platform/explain.ts';
 import { tryParseJson } from '../../app/platform/json-depth.ts';
 import { retry } from '../../app/platform/wait-for-condition.ts';
-import { CheckError, type Operator } from './access.ts';
+import type { SmokeTarget } from './access.ts';
+import { CheckError } from './checks.ts';
 
 /** A user's first Sync token needs several global LWTs, and a new run would start over with a new user. */
 const SYNC_TOKEN_ATTEMPTS = 3;
@@ -21,30 +22,35 @@ const limitsSchema = z.object({ max_post_records: z.number().positive() });
 const batchSchema = z.object({ batch: z.string() });
 const recordsSchema = z.array(z.object({ id: z.string(), payload: z.string() }));
 type SyncToken = z.infer<typeof syncTokenSchema>;
-type RequestHeaders = Readonly<Record<string, string>>;
 
-export interface SyncTarget {
-  readonly tokensUrl: string;
-  /** The environment's own storage node, if it has one. */
-  readonly storageUrl: string | undefined;
-  readonly fetch: typeof globalThis.fetch;
-  readonly operator: Operator;
+interface SyncCredentials {
+  readonly accessToken: string;
+  readonly keyId: string;
 }
 
-/** Gets a token, for the environment's own node if that accepts users. @param user `UID@HOST` */
-export async function checkSyncToken(target: SyncTarget, user: string, headers: RequestHeaders): Promise<SyncToken> {
+/** Gets a new account's first token, for the environment's own node if that accepts users. */
+export async function checkSyncToken(
+  target: SmokeTarget,
+  uid: string,
+  credentials: SyncCredentials,
+): Promise<SyncToken> {
   const { operator, storageUrl } = target;
   const { nodes } = await operator.listNodes({ service: SYNC_SERVICE });
   const open = nodes.filter(({ closed, down, load, capacity }) => !closed && !down && load < capacity);
   if (open.length === 0) throw new CheckError('skipped', 'no storage node accepts new users');
-  const token = await requestToken(target, headers);
+  const token = await requestToken(target, credentials);
   const own = open.find(({ node }) => node === storageUrl);
   if (own === undefined || token.api_endpoint.startsWith(`${own.node}/`)) return token;
-  await operator.pinUser({ service: SYNC_SERVICE, email: user, node: own.node });
-  return requestToken(target, headers);
+  await operator.pinUser({
+    service: SYNC_SERVICE,
+    email: `${uid}@${new URL(target.accountsUrl).host}`,
+    node: own.node,
+  });
+  return requestToken(target, credentials);
 }
 
-async function requestToken(target: SyncTarget, headers: RequestHeaders): Promise<SyncToken> {
+export async function requestToken(target: SmokeTarget, { accessToken, keyId }: SyncCredentials): Promise<SyncToken> {
+  const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': keyId };
   const response = await retry(() => target.fetch(`${target.tokensUrl}/1.0/sync/1.5`, { headers }), {
     shouldRetry: (error, attempt) => attempt < SYNC_TOKEN_ATTEMPTS && explain(error).includes('returned 503'),
     pause: () => sleep(SYNC_TOKEN_RETRY_MS),
@@ -54,7 +60,7 @@ async function requestToken(target: SyncTarget, headers: RequestHeaders): Promis
   return token.data;
 }
 
-export async function checkSyncRecord(target: SyncTarget, token: SyncToken): Promise<void> {
+export async function checkSyncRecord(target: SmokeTarget, token: SyncToken): Promise<void> {
   const send = connectToStorage(target, token);
   const { payload, ttl } = newRecord();
   await send('PUT', '/storage/smoke/test', { payload, ttl });
@@ -64,7 +70,7 @@ export async function checkSyncRecord(target: SyncTarget, token: SyncToken): Pro
 }
 
 /** Syncs as Firefox does, which uploads only with `POST`, and in batches of one or more requests. */
-export async function checkSyncUploads(target: SyncTarget, token: SyncToken): Promise<void> {
+export async function checkSyncUploads(target: SmokeTarget, token: SyncToken): Promise<void> {
   const send = connectToStorage(target, token);
   if (!limitsSchema.safeParse(await send('GET', '/info/configuration')).success)
     throw new Error('GET /info/configuration returned 200, but no limits');
@@ -89,7 +95,7 @@ function newRecord(): { readonly id: string; readonly payload: string; readonly 
 }
 
 /** @returns a function that sends a request for a path below the user's endpoint, and parses the response. */
-function connectToStorage({ storageUrl, fetch }: SyncTarget, token: SyncToken) {
+export function connectToStorage({ storageUrl, fetch }: SmokeTarget, token: SyncToken) {
   const { origin } = new URL(token.api_endpoint);
   // An external node's outage must not roll back a release.
   if (origin !== storageUrl) throw new CheckError('skipped', `the account was assigned to the external node ${origin}`);

@@ -13,9 +13,16 @@ import { findPorts } from '../../app/box/ports.ts';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
-import { checkedFetch, type Operator } from '../../cli/smoke-test/access.ts';
+import { checkedFetch, type Operator, type SmokeTarget } from '../../cli/smoke-test/access.ts';
 import { checkDiscovery, checkSignInPage } from '../../cli/smoke-test/browser.ts';
-import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS, type SmokeResult } from '../../cli/smoke-test/smoke-test.ts';
+import type { Checks } from '../../cli/smoke-test/checks.ts';
+import {
+  checkExistingUser,
+  createExistingUser,
+  type ExistingUser,
+  existingUser,
+} from '../../cli/smoke-test/existing-user.ts';
+import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS } from '../../cli/smoke-test/smoke-test.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import { startBox } from '../../tools/rigs/box.ts';
@@ -77,18 +84,14 @@ beforeEach(() => {
 afterAll(() => cleanup.disposeAsync());
 
 /** Calls the dbwriter directly, which is faster than Run Command. */
+const withBox = <Result>(use: (target: SmokeTarget) => Promise<Result>) =>
+  withDbwriters({ data: aws.dataFolder }, (operator) => {
+    const urls = { accountsUrl: url, tokensUrl: url, storageUrl: url };
+    return use({ ...urls, email: 'smoke@example.org', fetch: checkedFetch(getGlobalDispatcher()), operator });
+  });
 const run = (overrides: Partial<Operator> = {}, storageUrl = url) =>
-  withDbwriters({ data: aws.dataFolder }, (writer) =>
-    runSmokeChecks({
-      accountsUrl: url,
-      tokensUrl: url,
-      storageUrl,
-      email: 'smoke@example.org',
-      fetch: checkedFetch(getGlobalDispatcher()),
-      operator: { ...writer, ...overrides },
-    }),
-  );
-const notPassed = ({ checks }: SmokeResult) => checks.filter(({ verdict }) => verdict !== 'passed');
+  withBox((target) => runSmokeChecks({ ...target, storageUrl, operator: { ...target.operator, ...overrides } }));
+const notPassed = ({ checks }: { checks: Checks }) => checks.filter(({ verdict }) => verdict !== 'passed');
 const accounts = () =>
   withDbwriters({ data: aws.dataFolder }, async (writer) => (await writer.operatorList({ limit: 10 })).accounts);
 
@@ -243,6 +246,84 @@ test('a run replaces a leftover account, and deletes its own even if the API can
   expect(await accounts()).toHaveLength(1);
   expect(notPassed(await run())).toMatchObject([{ name: 'delete account', verdict: 'failed' }]);
   expect(await accounts()).toEqual([]);
+});
+
+describe('an existing user', () => {
+  const RECORD = 'GET /1.5/UID/storage/smoke/existing-user';
+  const create = async () => (await withBox(createExistingUser)).user as ExistingUser;
+  const problemsOf = async (user: ExistingUser) =>
+    notPassed({ checks: await withBox((target) => checkExistingUser(target, user)) });
+  const nodes = (...args: string[]) => piclIdp(['nodes', ...args, '--data', aws.dataFolder]);
+
+  test('replaces a leftover one, outlives a smoke test, and is deleted by the operator', async () => {
+    await existingUser.create(environment, 'us-east-1');
+    const { user } = await existingUser.create(environment, 'us-east-1');
+    await runSmokeTest(environment, 'us-east-1');
+    expect(await existingUser.check(environment, 'us-east-1', user as ExistingUser)).toEqual(
+      ['session', 'refresh token', 'password', 'key', 'Sync uid', 'record', 'upload'].map((name) => ({
+        name: `existing user's ${name}`,
+        verdict: 'passed',
+      })),
+    );
+    expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'changed' });
+    expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'unknown-account' });
+  });
+
+  test.each([
+    ['session', { sessionToken: '0'.repeat(64) }, 'returned 401'],
+    ['refresh token', { refreshToken: '0'.repeat(64) }, 'POST /v1/oauth/token returned 40'],
+    ['key', { keyId: '1-AAAAAAAAAAAAAAAAAAAAAA' }, 'another Sync key'],
+    ['record', { recordPayload: 'other' }, 'not the record that was stored'],
+  ])('fails if the service has another %s', async (name, change, detail) => {
+    const [first] = await problemsOf({ ...(await create()), ...change });
+    expect(first).toMatchObject({ name: `existing user's ${name}`, verdict: 'failed' });
+    expect(first?.detail).toContain(detail);
+  });
+
+  test.each([
+    ['record', RECORD],
+    ['upload', 'PUT /1.5/UID/storage/smoke/test'],
+  ])('fails if the %s gets 404', async (name, route) => {
+    const user = await create();
+    faults = { [route]: [404, ''] };
+    expect(await problemsOf(user)).toMatchObject([{ name: `existing user's ${name}`, verdict: 'failed' }]);
+  });
+
+  test('is not blocked by four releases in a row that reject the password', async () => {
+    for (let release = 0; release < 4; release += 1) {
+      const user = await create();
+      expect(await problemsOf({ ...user, password: 'wrong' })).toMatchObject([
+        { verdict: 'failed', isFinal: true, detail: expect.stringContaining('"errno":103') },
+        { name: "existing user's key", verdict: 'skipped' },
+      ]);
+      expect(await problemsOf(user)).toEqual([]);
+    }
+  });
+
+  test('is created completely by a release whose sign-in is broken', async () => {
+    faults = { '/v1/account/login': [500, ''] };
+    expect(notPassed(await withBox(createExistingUser))).toEqual([]);
+  });
+
+  test('lacks only Sync if the node is full', async () => {
+    await withBox(({ operator }) => operator.pinUser({ service: SYNC_SERVICE, email: 'ana@example.org', node: url }));
+    await nodes('update', url, '--capacity', '1');
+    const creation = await withBox(createExistingUser).finally(() => nodes('update', url, '--capacity', '100'));
+    expect(notPassed(creation).map(({ name }) => name)).toEqual(['Sync uid', 'record']);
+    expect(await problemsOf(creation.user as ExistingUser)).toEqual([]);
+  });
+
+  test('may get another Sync uid only if an operator has retired the node', async () => {
+    const user = await create();
+    const verdictAfterMoveFrom = async (node: string) =>
+      (await problemsOf({ ...user, syncEndpoint: `${node}/1.5/0` }))[0]?.verdict;
+    const other = 'https://127.0.0.1:2';
+    await nodes('add', other, '--capacity', '1');
+    expect([await verdictAfterMoveFrom(url), await verdictAfterMoveFrom(other)]).toEqual(['failed', 'failed']);
+    await nodes('update', other, '--closed');
+    expect(await verdictAfterMoveFrom(other)).toBe('skipped');
+    await nodes('remove', other);
+  });
 });
 
 test('without an instance to send commands to, the result is inconclusive', async () => {

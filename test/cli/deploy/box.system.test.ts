@@ -104,11 +104,43 @@ test.each([
   expect(canceled).toEqual(expected);
 });
 
+test('an existing user is created before the release, and checked after it and after its rollback', async () => {
+  const calls: string[] = [];
+  const isNew = () => project.templateOf(BOX).includes('t4g.large');
+  const note = (call: string) => calls.push(`${call} on ${isNew() ? 'new' : 'old'}`);
+  const { result, unchecked } = await project.deploy([...larger(), '--retry'], {
+    createExistingUser: () => note('create') && { user: {}, checks: [] },
+    checkExistingUser: () =>
+      note('check') && [
+        isNew()
+          ? { name: 'key', verdict: 'failed', detail: 'changed', isFinal: true }
+          : { name: 'key', verdict: 'passed' },
+      ],
+    deleteExistingUser: () => note('delete'),
+  });
+  expect(result).toEqual({
+    code: 1,
+    outcome: 'rolled-back',
+    cause: 'the smoke test failed in us-east-1: key: changed',
+  });
+  expect(calls).toEqual(['create on old', 'check on old', 'check on new', 'check on old', 'delete on old']);
+  expect(unchecked).toBeUndefined();
+});
+
 test('a smoke test that cannot run fails the deploy without a rollback', async () => {
   const runSmokeTest = () => smokeResult(project.templateOf(BOX).includes('t4g.large') ? 'inconclusive' : 'passed');
   const { result } = await project.deploy([...larger(), '--retry'], { runSmokeTest });
   expect(result).toEqual({ code: 1, outcome: 'failed', cause: expect.stringContaining('could not finish') });
   expect(project.templateOf(BOX)).toContain('t4g.large');
+});
+
+test('the resumed deploy says that existing users were not checked, and deletes the leftover account', async () => {
+  const deleteExistingUser = jest.fn();
+  expect(await project.deploy(larger(), { deleteExistingUser })).toMatchObject({
+    result: DEPLOYED,
+    unchecked: 'Existing users were not checked: no region still ran the previous release.',
+  });
+  expect(deleteExistingUser).toHaveBeenCalledTimes(1);
 });
 
 test('a SQLite migration needs --allow-irreversible, and is then not rolled back', async () => {

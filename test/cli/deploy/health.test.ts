@@ -1,6 +1,6 @@
 /** Tests which smoke test results count against a release. */
 
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
 import { alarmsToWatch, readHealth, SERVICE_HEALTH_ALARM, verifyRegion } from '../../../cli/deploy/health.ts';
 import { isStalled } from '../../../cli/deploy/instance-refreshes.ts';
@@ -59,6 +59,14 @@ test.each([
   const verified = verifyRegion(context as unknown as Context, 'us-east-1', { checks: [], quietAlarms: [] });
   await expect(verified).rejects.toThrow(`the smoke test failed in us-east-1: ${name}`);
   expect(attempts).toBe(expected);
+});
+
+test('a rejected password is not tried again', async () => {
+  const context = contextWith();
+  const runSmokeTest = jest.spyOn(context.services, 'runSmokeTest');
+  runSmokeTest.mockResolvedValue({ release: '', checks: [{ name: 'sign in', verdict: 'failed', isFinal: true }] });
+  await expect(verifyRegion(context, 'us-east-1', { checks: [], quietAlarms: [] })).rejects.toThrow(BadRelease);
+  expect(runSmokeTest).toHaveBeenCalledTimes(1);
 });
 
 test('a partial fix is reported, and not rolled back', () =>

@@ -1,6 +1,6 @@
 /**
  * Boots the single dev instance from its templates, and tests DNS, certificates and data retention across a
- * replacement, a release and a rollback, and the rejection of a release with which no browser can sign in.
+ * replacement, a release and a rollback, and the rejection of releases that lock out browsers or existing users.
  */
 
 import { rmSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { expectSynced, startDevice } from './mysql/devices.ts';
 import { usersOf } from './mysql/helpers.ts';
 import { makeChangedRelease } from './two-regions/changed-release.ts';
+import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 import { failures, signUpTestUser, withUserTraffic } from './two-regions/traffic.ts';
 
@@ -91,6 +92,32 @@ test(
       ),
     });
     expect(await readState()).toMatchObject({ release });
+  },
+  START_TIMEOUT_MS,
+);
+
+test.each([
+  ['verifyHash', 'password: POST /v1/account/login returned 400 .*"errno":103'],
+  ['wrapwrapKey', 'key: the password now gives another Sync key'],
+] as const)(
+  'a release that derives another %s is rolled back, and a user from before can sync',
+  async (place, cause) => {
+    using cleanup = new DisposableStack();
+    const clients = usersOf(rehearsal, 'dev');
+    const user = await clients.signUp('us-east-1');
+    const modified = await clients.storeRecord('us-east-1', user);
+    const { root, assembly } = await makeChangedRelease(place, '.toLowerCase()');
+    cleanup.defer(() => rmSync(root, { recursive: true, force: true }));
+
+    const { code, stdout, stderr } = await rehearsal.console('deploy', '--assembly', assembly);
+    expect(stderr).toMatch(new RegExp(`was rolled back to the previous release: .*existing user's ${cause}`));
+    expect(code).toBe(1);
+    expect(stdout).toMatch(/smoke-test the restored release.*passed: .*existing user's key.*existing user's upload/s);
+    await clients.expectIntact('us-east-1', user);
+    expect(await clients.readRecord('us-east-1', user)).toMatchObject({ payload: user.email, modified });
+    const accounts = await inOperatorShell(rehearsal, '2>&1 node bin/picl-idp.cjs accounts list --environment dev');
+    expect(accounts).toContain(user.email);
+    expect(accounts).not.toContain('existing-user');
   },
   START_TIMEOUT_MS,
 );

@@ -52,6 +52,9 @@ export async function openProject(environment: Environment) {
     readSchema: (store: Store): SchemaState => afterMigrations({ store, applied: 0, required: 0 }),
     readSyncSchema: (): SchemaState => afterMigrations({ store: 'sync', applied: 0, required: 0 }),
     runSmokeTest: (_region: string): unknown => smokeResult('passed'),
+    createExistingUser: (_region: string): unknown => ({ user: {}, checks: [] }),
+    checkExistingUser: (_region: string): unknown => [{ name: "existing user's key", verdict: 'passed' }],
+    deleteExistingUser: (_region: string): unknown => undefined,
   };
 
   const start = (options: readonly string[], overrides: Partial<typeof instances> = {}, variables = {}) => {
@@ -80,6 +83,7 @@ export async function openProject(environment: Environment) {
         result: { code, outcome, cause },
         summary,
         notes,
+        unchecked: events.at(-1)?.unchecked,
         filesToCommit,
         commands,
         plan: events.find(({ event }) => event === 'plan'),

@@ -30,5 +30,10 @@ await runCommandLine('', [
     runCli: (cliArguments) => askParent('runCli', cliArguments.join(' ')),
     readSchema: (_, store) => askParent(store === 'sync' ? 'readSyncSchema' : 'readSchema', store),
     runSmokeTest: (_, region) => askParent('runSmokeTest', region),
+    existingUser: {
+      create: (_, region) => askParent('createExistingUser', region),
+      check: (_, region) => askParent('checkExistingUser', region),
+      delete: (_, region) => askParent('deleteExistingUser', region),
+    },
   }),
 ]);

@@ -8,12 +8,14 @@ import { promisify } from 'node:util';
 import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 
 const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'tools', 'cdk.json', 'package.json', 'package-lock.json'];
-/** The places where a release can get another statement, which is inserted after the match. */
+/** The places where a release can get more code, which is inserted after the match. */
 export const PLACES = {
   upload: { path: 'app/services/syncstorage/routes/writing.ts', pattern: /\*'POST \/storage\/:collection'.*\n/ },
   router: { path: 'app/services/log-router/main.ts', pattern: /^(?=await runService\()/m },
   start: { path: 'app/services/webhead/main.ts', pattern: /^(?=await runService\()/m },
   assets: { path: 'app/services/webhead/pages/pages.ts', pattern: /for \(const .* of assets\) \{\n/ },
+  verifyHash: { path: 'app/domain/accounts/verifier.ts', pattern: /derive\('verifyHash'/ },
+  wrapwrapKey: { path: 'app/domain/accounts/verifier.ts', pattern: /derive\('wrapwrapKey'/ },
   login: { path: 'app/services/webhead/routes/account.ts', pattern: /path: '\/v1\/account\/login',.*?handle: .*?\n/s },
 };
 const SYNTH_TIMEOUT_MS = 300_000;

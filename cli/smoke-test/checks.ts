@@ -1,0 +1,94 @@
+/** Runs named checks that can depend on each other, and interprets their verdicts. */
+
+import { explain } from '../../app/platform/explain.ts';
+
+export interface Check<Name extends string = string> {
+  readonly name: Name;
+  /** `failed`: the service is at fault. `inconclusive`: the operator's side is. `skipped`: a precondition is missing. */
+  readonly verdict: 'passed' | CheckError['verdict'];
+  readonly detail?: string;
+  /** The service has given a wrong result, which no outage or delay explains. The check must not be repeated. */
+  readonly isFinal?: boolean;
+}
+
+export type Checks = readonly Check[];
+
+export class CheckError extends Error {
+  readonly verdict: 'failed' | 'skipped' | 'inconclusive';
+  readonly isFinal: boolean;
+  constructor(verdict: CheckError['verdict'], detail: string, { isFinal = false } = {}) {
+    super(detail);
+    this.verdict = verdict;
+    this.isFinal = isFinal;
+  }
+}
+
+interface Checklist<Name extends string> {
+  readonly checks: readonly Check<Name>[];
+  /** @returns a getter of the result. If this check did not pass, the getter skips the check that calls it. */
+  check<Result>(name: Name, run: () => Promise<Result>): Promise<() => Result>;
+}
+
+export function createChecklist<Name extends string>(): Checklist<Name> {
+  const checks: Check<Name>[] = [];
+  return {
+    checks,
+    check: async (name, run) => {
+      try {
+        const result = await run();
+        checks.push({ name, verdict: 'passed' });
+        return () => result;
+      } catch (thrown) {
+        const { verdict, message, isFinal } = toCheckError(thrown);
+        checks.push({ name, verdict, detail: message, ...(isFinal ? { isFinal } : {}) });
+        return () => {
+          throw new CheckError('skipped', `needs the check "${name}"`);
+        };
+      }
+    },
+  };
+}
+
+function toCheckError(error: unknown): CheckError {
+  if (error instanceof CheckError) return error;
+  // The client wraps the errors of `fetch`.
+  if (error instanceof Error && error.cause instanceof CheckError) return error.cause;
+  return new CheckError('failed', explain(error));
+}
+
+export function hasPassed(checks: Checks, name: string): boolean {
+  return checks.some((check) => check.name === name && check.verdict === 'passed');
+}
+
+export function hasFinalFailure(checks: Checks): boolean {
+  return checks.some(({ isFinal }) => isFinal);
+}
+
+export function hasFailure(checks: Checks): boolean {
+  return checks.some(({ verdict }) => verdict === 'failed');
+}
+
+/** Whether the test could not finish for a reason on the operator's side, and found no failure until then. */
+export function isInconclusive(checks: Checks): boolean {
+  return !hasFailure(checks) && checks.some(({ verdict }) => verdict === 'inconclusive');
+}
+
+/** Returns a line for each check that failed or was inconclusive. */
+export function listProblems(checks: Checks): readonly string[] {
+  return checks.filter(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive').map(checkText);
+}
+
+export function checkText({ name, detail }: Check): string {
+  return `${name}: ${detail}`;
+}
+
+/**
+ * Repeated attempts can run into a rate limit, which makes a check inconclusive and skips those that depend on it. That
+ * must not hide a failure, so such a check keeps its earlier result if it had failed.
+ */
+export function keepEarlierFailures(latest: Checks, earlier: Checks): Checks {
+  return latest.map((check) => {
+    if (check.verdict === 'passed' || check.verdict === 'failed') return check;
+    return earlier.find(({ name, verdict }) => name === check.name && verdict === 'failed') ?? check;
+  });
+}
