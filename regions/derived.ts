@@ -72,7 +72,7 @@ export interface Sync extends Omit<SyncSettings, 'region' | 'budgetDollarsAMonth
   readonly budgetDollarsAMonth: number;
 }
 
-/** The environment's Sync storage. Undefined without `sync`, or if its region does not serve, which a rule reports. */
+/** The environment's first storage node. Undefined without `sync`, or if its region does not serve, which a rule reports. */
 export function syncOf(environment: Environment): Sync | undefined {
   const settings = 'twoRegions' in environment.shape ? environment.shape.twoRegions.sync : undefined;
   if (settings === undefined) return undefined;
@@ -80,6 +80,14 @@ export function syncOf(environment: Environment): Sync | undefined {
   const region = servingRegions(environment).find(({ name }) => name === regionName);
   const { budgetDollarsAMonth = SYNC_BUDGET_DOLLARS } = settings;
   return region && { ...settings, region, nodeUrl: syncNodeUrl(environment, regionName), budgetDollarsAMonth };
+}
+
+/** All of the environment's storage nodes, starting with that of {@link syncOf}. */
+export function syncNodesOf(environment: Environment): readonly Sync[] {
+  const first = syncOf(environment);
+  if (first === undefined) return [];
+  const region = first.nodePerRegion ? otherServingRegion(environment, first.region) : undefined;
+  return region === undefined ? [first] : [first, { ...first, region, nodeUrl: syncNodeUrl(environment, region.name) }];
 }
 
 /** The public URL of a region's storage node, as it appears in tokens. */

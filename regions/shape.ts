@@ -81,13 +81,15 @@ const syncMysql = z.strictObject({
   ...mysql.pick({ engineVersion: true, maintenanceWindow: true }).shape,
 });
 
-/** One Sync storage node: a cluster of storage instances with its own Aurora cluster (docs/aws/sync-on-aws.md). */
+/** Sync storage. Each node is a cluster of storage instances with its own Aurora cluster (docs/aws/sync-on-aws.md). */
 const sync = z.strictObject({
   /**
-   * The serving region that hosts the node. Changing it creates an empty node with another URL.
+   * The serving region that hosts the first node. With one node, changing it creates an empty node with another URL.
    * @default - the first region
    */
   region: regionName.optional(),
+  /** Adds a node of the same size in the other serving region, so that Sync survives a region's loss. @default false */
+  nodePerRegion: z.boolean({ error: 'true or false' }).optional(),
   ...clusterSize.shape,
   /** The node's Aurora cluster, with a writer and a standby. */
   mysql: syncMysql,
