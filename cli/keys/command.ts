@@ -49,7 +49,7 @@ function renewCommand(): Command {
     .addOption(new Option('--passwords', 'rotate the database passwords instead of certificates').conflicts('all'))
     .addOption(storeOption())
     .addOption(
-      new Option('--sync', "rotate the Sync database's password instead of those of the accounts store").conflicts([
+      new Option('--sync', "rotate the Sync databases' password instead of those of the accounts store").conflicts([
         'all',
         'store',
         'ring',

@@ -7,19 +7,20 @@ import { importEnvironment } from '../../project/options.ts';
 export function syncCommand(): Command {
   return new Command('sync')
     .description("Sets up an environment's Sync storage.")
-    .addCommand(subcommand('init', 'Creates the schema and the login, and registers the node once it works.'))
-    .addCommand(subcommand('migrate', 'Runs pending migrations of the Sync database.'));
+    .addCommand(subcommand('init', 'Creates the schema and the login, and registers each node once it works.'))
+    .addCommand(subcommand('migrate', 'Runs pending migrations of each Sync database.'));
 }
 
 function subcommand(verb: 'init' | 'migrate', description: string): Command {
   return new Command(verb)
     .description(description)
     .argument('<environment>', 'for example prod')
+    .option('--region <region>', 'only the node in this region')
     .addOption(jsonOption())
     .addHelpText('after', '\nSafe to run again. `picl-idp deploy` runs it when it is needed.')
-    .action(async (name: string, { json }: { readonly json: boolean }) => {
+    .action(async (name: string, options: { readonly json: boolean; readonly region?: string }) => {
       const environment = await importEnvironment(name);
       const { setUpSyncAndPrint } = await import('./setup.ts');
-      await setUpSyncAndPrint(environment, { json, registers: verb === 'init' }, console);
+      await setUpSyncAndPrint(environment, { ...options, registers: verb === 'init' }, console);
     });
 }

@@ -4,7 +4,7 @@ import { type MysqlLogin, mysqlLoginSchema } from '../../../app/storage/mysql/lo
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import { SYNC_DATABASE, syncClusterName } from '../../../lib/names.ts';
 import { MYSQL_PORT } from '../../../lib/ports.ts';
-import { syncOf } from '../../../regions/derived.ts';
+import { type Sync, syncNodesOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';
 import { readCluster } from '../../aws/rds.ts';
@@ -22,14 +22,29 @@ export interface SyncDatabase extends WriterEndpoint {
   serviceLogin(): Promise<MysqlLogin>;
 }
 
-/** Needs only the storage region. @param cleanup closes the tunnel. */
+/** @returns the node in `region`, or else all nodes. @throws Error if there is none. */
+export function selectSyncNodes(environment: Environment, region?: string): readonly [Sync, ...Sync[]] {
+  const { name } = environment;
+  const nodes = syncNodesOf(environment);
+  if (nodes.length === 0) throw new Error(`${name} has no sync setting in regions/: see docs/aws/sync-on-aws.md`);
+  const [first, ...others] = nodes.filter((node) => region === undefined || node.region.name === region);
+  if (first !== undefined) return [first, ...others];
+  const allowed = nodes.map((node) => node.region.name).join(', ');
+  throw new Error(`${name} has no Sync node in the region ${region}, allowed: ${allowed}`);
+}
+
+/**
+ * Needs only the node's region.
+ * @param cleanup closes the tunnel.
+ * @param nodeRegion by default that of the first node.
+ */
 export async function reachSyncDatabase(
   environment: Environment,
   cleanup: AsyncDisposableStack,
+  nodeRegion?: string,
 ): Promise<SyncDatabase> {
   const { name, account } = environment;
-  const sync = syncOf(environment);
-  if (sync === undefined) throw new Error(`${name} has no sync setting in regions/: see docs/aws/sync-on-aws.md`);
+  const [sync] = selectSyncNodes(environment, nodeRegion);
   const region = sync.region.name;
   await requireAccount({ account, region });
   const clusterName = syncClusterName(environment, region);
@@ -65,6 +80,7 @@ export async function reachSyncDatabase(
 export async function connectToSyncDatabase(
   environment: Environment,
   cleanup: AsyncDisposableStack,
+  nodeRegion?: string,
 ): Promise<SqlConnection> {
-  return logInToWriter(await reachSyncDatabase(environment, cleanup), cleanup);
+  return logInToWriter(await reachSyncDatabase(environment, cleanup, nodeRegion), cleanup);
 }

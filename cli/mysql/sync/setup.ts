@@ -9,14 +9,15 @@ import { signingSecretSchema } from '../../../app/domain/assignments/signing-sec
 import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import { ensureUser } from '../../../app/storage/mysql/roles.ts';
-import { servingRegions } from '../../../regions/derived.ts';
+import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import { servingRegions, syncNodesOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { declaredSecrets, secretOfKind } from '../../aws/secrets/declared-secrets.ts';
 import { openSecretStore } from '../../aws/secrets/secret-store.ts';
 import { systemClock } from '../../project/this-process.ts';
 import { reachDbwriters } from '../../remote/dbwriters.ts';
 import { createDatabase, logInToWriter, rotatePasswords, type SetupOptions } from '../aurora/setup.ts';
-import { reachSyncDatabase, type SyncDatabase } from './connect.ts';
+import { reachSyncDatabase, type SyncDatabase, selectSyncNodes } from './connect.ts';
 
 /** The most that `nodes update --capacity` accepts. Aurora's storage grows by itself, so the node is never full. */
 const NODE_CAPACITY = 999_999_999;
@@ -27,25 +28,36 @@ interface SyncSetupOptions {
   readonly json: boolean;
   /** A migration must not bring back a node that an operator has removed. */
   readonly registers: boolean;
+  /** @default - every node */
+  readonly region?: string | undefined;
 }
 
 /** Writes no secret, so that it also works in the second region while the primary region is down. */
 export async function setUpSyncAndPrint(
   environment: Environment,
-  { json, registers }: SyncSetupOptions,
+  options: SyncSetupOptions,
   output: Output,
 ): Promise<void> {
+  const nodes = [];
+  for (const { region } of selectSyncNodes(environment, options.region))
+    nodes.push(await setUpNode(environment, { ...options, region: region.name }, output));
+  // Scripts that know only one node read its fields at the top level.
+  if (options.json) output.log(JSON.stringify({ environment: environment.name, ...nodes[0], nodes }));
+}
+
+async function setUpNode(environment: Environment, { json, registers, region }: SyncSetupOptions, output: Output) {
   await using cleanup = new AsyncDisposableStack();
-  const target = await reachSyncDatabase(environment, cleanup);
+  const target = await reachSyncDatabase(environment, cleanup, region);
   await createDatabase(target, cleanup);
   const { database } = await logInToWriter(target, cleanup);
   const steps = await setUpRecordsDatabase(database, await target.serviceLogin());
   const { name } = environment;
-  if (!json) output.log(`${name}: ${steps.length === 0 ? 'the Sync schema is current' : `ran ${steps.join(', ')}`}`);
+  const summary = steps.length === 0 ? 'the Sync schema is current' : `ran ${steps.join(', ')}`;
+  if (!json) output.log(`${name}: ${summary}${syncNodesOf(environment).length > 1 ? ` in ${target.region}` : ''}`);
   if (registers) await waitForNode(environment, target, output);
   const state = registers ? await registerNode(environment, target) : undefined;
-  if (json) output.log(JSON.stringify({ environment: name, steps, node: target.node, state }));
-  else if (state !== undefined) output.log(`${name}: the node ${target.node} is registered and ${state}`);
+  if (!json && state !== undefined) output.log(`${name}: the node ${target.node} is registered and ${state}`);
+  return { steps, node: target.node, state };
 }
 
 /** Reads from the node's public URL, with a token such as the token servers will issue. */
@@ -87,10 +99,16 @@ export async function renewSyncLoginAndPrint(
   output: Output,
 ): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
-  const target = await reachSyncDatabase(environment, cleanup);
-  const { database } = await logInToWriter(target, cleanup);
+  // The nodes share the secret, so a database that missed a rotation would lock out its instances after the next one.
+  const connections = new Map<SyncDatabase, SqlConnection>();
+  for (const { region } of selectSyncNodes(environment)) {
+    const target = await reachSyncDatabase(environment, cleanup, region.name);
+    connections.set(target, await logInToWriter(target, cleanup));
+  }
   const secrets = declaredSecrets(environment).filter(({ kind }) => kind === 'sync-mysql-role');
-  const apply = async () => ensureUser(database, await target.serviceLogin(), {});
+  const apply = async () => {
+    for (const [target, { database }] of connections) await ensureUser(database, await target.serviceLogin(), {});
+  };
   if (!dryRun) await rotatePasswords(secrets, apply, { json, output });
   const text = `${environment.name}: ${dryRun ? 'would replace' : 'replaced'} the MySQL password of syncstorage`;
   output.log(json ? JSON.stringify({ environment: environment.name, dryRun, roles: ['syncstorage'] }) : text);
