@@ -11,7 +11,7 @@ import { findMysqld } from '../../cli/mysql/mysqld.ts';
 import type { TemplatesOptions } from '../../cli/project/options.ts';
 import { type AssembledStack, readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
 import { hasAurora } from '../../cli/topology/stores.ts';
-import { type ImageKind, primaryRegion, syncOf } from '../../regions/derived.ts';
+import { type ImageKind, primaryRegion, syncNodesOf } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { installMoto } from '../moto/moto.ts';
@@ -98,8 +98,8 @@ function checkOnlyRegion(environment: Environment, only: string | undefined): vo
   const { name: primary } = primaryRegion(environment);
   if (only !== primary)
     throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
-  const syncRegion = syncOf(environment)?.region.name ?? only;
-  if (syncRegion !== only) throw new RangeError(`--only: Sync storage is in ${syncRegion}, so both regions must boot`);
+  const otherNode = syncNodesOf(environment).find(({ region }) => region.name !== only);
+  if (otherNode) throw new RangeError(`--only: Sync storage is in ${otherNode.region.name}, so both regions must boot`);
 }
 
 /**

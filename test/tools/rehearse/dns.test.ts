@@ -60,3 +60,21 @@ test('fails over if the health check or targets of a region fail, unless both re
   expect(lookup('accounts.example.org', EAST, { isHealthy: () => false })?.[0]).toMatch(/^52\.40\./);
   expect(lookup(`${EAST}.accounts.example.org`, WEST, { isHealthy: () => false })?.[0]).toMatch(/^52\.40\./);
 });
+
+test('an alias of failover records leads to the secondary only while the primary alone is unhealthy', () => {
+  const pair = NAMES.records
+    .filter(({ name, type }) => name === 'accounts.example.org' && type === 'A')
+    .map((record) => ({ ...record, region: undefined, failover: record.region === WEST ? 'PRIMARY' : 'SECONDARY' }));
+  const alias = { name: 'accounts.example.org', needsTargets: false };
+  const simple = pair
+    .slice(0, 1)
+    .map((record) => ({ ...record, name: 'node.example.org', failover: undefined, alias }));
+  const networkWith = (isHealthy: RoutingState['isHealthy']) => {
+    const config = { ...NAMES, records: [...pair, ...simple] };
+    const records = resolveQuery(config, { name: 'node.example.org', type: 'A' }, EAST, { ...ALL_HEALTHY, isHealthy });
+    return [...new Set(records?.map(({ value }) => value.slice(0, 5)))];
+  };
+  expect(networkWith(() => true)).toEqual(['52.41']);
+  expect(networkWith((id) => id !== `check-${WEST}`)).toEqual(['52.40']);
+  expect(networkWith(() => false)).toEqual(['52.41']);
+});

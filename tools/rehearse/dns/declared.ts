@@ -24,6 +24,8 @@ export interface DnsRecord {
   readonly alias: { readonly name: string; readonly needsTargets: boolean } | undefined;
   /** The region of a record that uses latency routing. */
   readonly region: string | undefined;
+  /** `PRIMARY` or `SECONDARY`, for a record that uses failover routing. */
+  readonly failover: string | undefined;
   readonly healthCheckId: string | undefined;
 }
 
@@ -84,7 +86,7 @@ export function normalizeDnsName(name: unknown): string {
 }
 
 function readRecord(declared: Properties): DnsRecord {
-  const { AliasTarget: alias, Region: region, HealthCheckId: checkId } = declared;
+  const { AliasTarget: alias, Region: region, Failover: failover, HealthCheckId: checkId } = declared;
   const { DNSName: target, EvaluateTargetHealth: evaluateTargetHealth } = asObject(alias);
   return {
     zoneId: String(declared['HostedZoneId']),
@@ -98,6 +100,7 @@ function readRecord(declared: Properties): DnsRecord {
         : // The AWS console and some tools add a `dualstack.` prefix, which resolves to the same load balancer.
           { name: normalizeDnsName(target).replace(/^dualstack\./, ''), needsTargets: evaluateTargetHealth === true },
     region: typeof region === 'string' ? region : undefined,
+    failover: typeof failover === 'string' ? failover : undefined,
     healthCheckId: typeof checkId === 'string' ? checkId : undefined,
   };
 }

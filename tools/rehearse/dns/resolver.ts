@@ -33,7 +33,7 @@ export interface RoutingState {
   readonly lostPlaces: ReadonlySet<string>;
 }
 
-/** The maximum length of a CNAME chain. A longer chain is treated as a configuration error. */
+/** The maximum length of a chain of CNAMEs and aliases. A longer chain is treated as a configuration error. */
 const MAX_CNAME_DEPTH = 8;
 const AWS_TTL_SECONDS = 60;
 
@@ -65,16 +65,16 @@ export function resolveQuery(
     const cnameRecord = { name, type: 'CNAME', seconds: cname.seconds, value };
     return [cnameRecord, ...(resolveQuery(config, target, region, state, depth + 1) ?? [])];
   }
-  const chosen = applyLatencyRouting(
+  const chosen = applyRouting(
     config,
     matchingRecords.filter((record) => record.type === type),
     region ?? state.nearestRegion,
     state,
   );
   return chosen.flatMap(({ alias, seconds, values }) => {
-    const resolvedValues =
-      alias === undefined ? values : (resolveExternalName(config, alias.name, region, state) ?? []);
-    return resolvedValues.map((value) => ({ name, type, seconds, value }));
+    if (alias === undefined) return values.map((value) => ({ name, type, seconds, value }));
+    const targets = resolveQuery(config, { name: alias.name, type }, region, state, depth + 1) ?? [];
+    return targets.map((target) => ({ ...target, name }));
   });
 }
 
@@ -92,15 +92,16 @@ function visibleRecords(config: DnsConfig, name: string, region: string | undefi
 }
 
 /**
- * Applies latency routing by picking the nearest healthy region. If none is healthy, Route 53 treats all as healthy.
+ * Picks a healthy record: the nearest with latency routing, and the primary with failover routing. If none is healthy,
+ * Route 53 treats all as healthy.
  */
-function applyLatencyRouting(
+function applyRouting(
   config: DnsConfig,
   records: readonly DnsRecord[],
   nearestRegion: string,
   state: RoutingState,
 ): readonly DnsRecord[] {
-  if (records.every(({ region }) => region === undefined)) return records;
+  if (records.every(({ region, failover }) => region === undefined && failover === undefined)) return records;
   const isRecordHealthy = ({ healthCheckId, alias }: DnsRecord) => {
     const balancer = config.balancers.find(({ dnsName }) => dnsName.toLowerCase() === alias?.name);
     const hasTargets = !alias?.needsTargets || balancer === undefined || state.hasHealthyTargets(balancer);
@@ -108,7 +109,8 @@ function applyLatencyRouting(
   };
   const healthy = records.filter(isRecordHealthy);
   const candidates = healthy.length > 0 ? healthy : records;
-  const selected = candidates.find(({ region }) => region === nearestRegion) ?? candidates[0];
+  const selected =
+    candidates.find(({ region, failover }) => region === nearestRegion || failover === 'PRIMARY') ?? candidates[0];
   return selected === undefined ? [] : [selected];
 }
 

@@ -27,7 +27,7 @@ export interface LoadBalancer {
 export interface Listener {
   readonly port: number;
   readonly protocol: 'HTTP' | 'HTTPS' | 'TCP';
-  /** The certificate's domain names. Empty without TLS. */
+  /** The domain names of all its certificates. Empty without TLS. */
   readonly certificateNames: readonly string[];
   /** The first matching rule applies. */
   readonly rules: readonly Rule[];
@@ -119,11 +119,17 @@ export function readableName(id: string): string {
 
 function readListener(registry: ResourceRegistry, listener: CreatedResource): Listener {
   const { Port: port, Protocol: protocol, Certificates: certificates, DefaultActions: actions } = listener.declared;
-  const arns = asArray(certificates).map((certificate) => String(asObject(certificate)['CertificateArn']));
+  const additionalCertificates = registry
+    .ofType('AWS::ElasticLoadBalancingV2::ListenerCertificate')
+    .filter(({ declared }) => declared['ListenerArn'] === listener.physicalId)
+    .flatMap(({ declared }) => asArray(declared['Certificates']));
+  const arns = [...asArray(certificates), ...additionalCertificates].map((certificate) =>
+    String(asObject(certificate)['CertificateArn']),
+  );
   return {
     port: Number(port),
     protocol: requireOneOf(['HTTP', 'HTTPS', 'TCP'], protocol, 'protocol of a listener'),
-    certificateNames: arns.flatMap((arn) => certificateNames(registry, arn, listener.stack.region)),
+    certificateNames: [...new Set(arns.flatMap((arn) => certificateNames(registry, arn, listener.stack.region)))],
     rules: registry
       .ofType('AWS::ElasticLoadBalancingV2::ListenerRule')
       .filter(({ declared }) => declared['ListenerArn'] === listener.physicalId)

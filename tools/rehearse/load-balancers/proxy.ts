@@ -52,6 +52,7 @@ export async function startBalancer(
   await writeFile(files.state, '1\n');
   await writeCertificates(initialBalancer, files, ca);
   let currentConfig = renderHaproxyConfig(initialBalancer, files, timing);
+  let currentNames = certificateNamesOf(initialBalancer);
   const haproxyOptions = { folder, control: files.control, namespace: initialBalancer.name };
   let server = await startHaproxy(currentConfig, haproxyOptions);
 
@@ -67,13 +68,19 @@ export async function startBalancer(
     update: async (balancer, targets) => {
       // Compare the configurations without targets, because the tracker changes targets without a reload.
       const desiredConfig = renderHaproxyConfig(balancer, files, timing);
-      if (desiredConfig !== currentConfig) await reload(balancer);
+      const desiredNames = certificateNamesOf(balancer);
+      if (desiredConfig !== currentConfig || desiredNames !== currentNames) await reload(balancer);
       currentConfig = desiredConfig;
+      currentNames = desiredNames;
       for (const group of balancer.groups) await tracker.reconcile(group, targets.get(group.name) ?? []);
     },
     pollHealth: () => tracker.pollHealth(),
     close: () => server.stop(),
   };
+}
+
+function certificateNamesOf({ listeners }: LoadBalancer): string {
+  return listeners.flatMap(({ certificateNames }) => certificateNames).join();
 }
 
 async function writeCertificates({ listeners }: LoadBalancer, files: HaproxyFiles, ca: RehearsalCa): Promise<void> {
