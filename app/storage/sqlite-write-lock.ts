@@ -10,7 +10,10 @@ import { findSqliteError, isBusyError } from './sqlite-errors.ts';
 /** Even a reader, such as a backup, holds the write lock for an instant if it finds the log's index being updated. */
 const BUSY_TIMEOUT_MS = 25;
 const POLL_EVERY_MS = 20;
-/** Counted from the first write that met the lock. Later writes fail at once, so that no queue builds up. */
+/**
+ * How long a lock is awaited, from the first write that met it. Later writes fail at once, so that no queue builds up
+ * behind that lock. It is also how long a write may keep starting new waits.
+ */
 const MAX_WAIT_MS = 2000;
 
 export interface WriteLock {
