@@ -7,12 +7,13 @@ import {
   type Check,
   type Checks,
   checkText,
-  hasFailure,
   hasFinalFailure,
+  hasPassed,
   isInconclusive,
   keepEarlierFailures,
   listProblems,
 } from '../smoke-test/checks.ts';
+import { isClientDerivationUnchanged } from '../smoke-test/client-derivation.ts';
 import type { Creation, ExistingUser } from '../smoke-test/existing-user.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { runsRelease } from './baseline.ts';
@@ -48,7 +49,11 @@ function withoutAccount(reason: string): ExistingUserTest {
   return { describeUnchecked: () => notChecked(reason) };
 }
 
-/** @throws DeployRefused if this host cannot create the account in a healthy region. */
+function refusal(reason: string): DeployRefused {
+  return new DeployRefused(`${reason}. Fix that, or pass --skip-check ${EXISTING_USER_CHECK}`);
+}
+
+/** @throws DeployRefused if the account cannot be created or checked, although no earlier outage explains that. */
 export async function prepareExistingUser(
   context: Context,
   survey: Survey,
@@ -59,6 +64,8 @@ export async function prepareExistingUser(
   if (survey.planInput.isFirstDeploy) return withoutAccount('this is the first deploy');
   if (context.options.skipCheck?.includes(EXISTING_USER_CHECK))
     return withoutAccount(`you passed --skip-check ${EXISTING_USER_CHECK}`);
+  if (!(await isClientDerivationUnchanged()))
+    throw refusal('app/client derives other keys from a password than before, which would lock out existing users');
   const oldRegions = findOldRegions(survey);
   if (oldRegions.length === 0) return withoutAccount('no region still ran the previous release');
 
@@ -72,11 +79,12 @@ export async function prepareExistingUser(
   return context.reporter.step(`create a test account through the running release in ${homeRegion}`, async () => {
     const { user, checks } = await createAccount(context, homeRegion);
     const omissions = checks.filter(({ verdict }) => verdict !== 'passed').map(checkText);
-    if (isInconclusive([...smokeChecksOf(homeRegion), ...checks]))
-      throw new DeployRefused(
-        `cannot create a test account in ${homeRegion}: ${omissions.join('; ')}. Fix that, or pass --skip-check ${EXISTING_USER_CHECK}`,
-      );
+    const isObstructed = user === undefined || isInconclusive(checks);
+    if (isObstructed && hasPassed(smokeChecksOf(homeRegion), 'create account'))
+      throw refusal(`cannot create a test account in ${homeRegion}: ${omissions.join('; ')}`);
     if (user === undefined) return withoutAccount(`before the deploy, ${omissions.join('; ')}`);
+    if (survey.planInput.isUnverified)
+      omissions.push(`what an earlier deploy had already changed in ${homeRegion}, in a schema or in Sync storage`);
     return startTest(context, { user, homeRegion, createdAt: context.services.clock.now() }, regions, omissions);
   });
 }
@@ -85,8 +93,8 @@ export async function prepareExistingUser(
 function findOldRegions({ deployed, rollbackTarget, planInput }: Survey): readonly string[] {
   const regions = servingRegionsIn(deployed);
   if (rollbackTarget !== undefined) return regions.filter((region) => runsRelease(region, deployed, rollbackTarget));
-  // The release stays. If it is unverified, an earlier command such as `cdk deploy` has already put it in place.
-  return planInput.isUnverified ? [] : regions;
+  // If no stack is left to deploy, an earlier command such as `cdk deploy` has already made the change.
+  return planInput.changed.length === 0 ? [] : regions;
 }
 
 async function createAccount({ environment, services, reporter }: Context, region: string): Promise<Creation> {
@@ -107,12 +115,17 @@ async function startTest(
   omissions: readonly string[],
 ): Promise<ExistingUserTest> {
   const baselines = new Map<string, Checks>();
-  for (const region of oldRegions) baselines.set(region, await runChecks(context, account, region));
+  for (const region of oldRegions) {
+    const checks = await runChecks(context, account, region);
+    if (isInconclusive(checks))
+      throw refusal(`cannot check the test account in ${region}: ${listProblems(checks).join('; ')}`);
+    baselines.set(region, checks);
+  }
   const skippedByRegion = new Map<string, readonly string[]>();
   return {
     verify: async (region, smokeChecks) => {
       // A region that an interrupted run has changed has no baseline. It must match the other, unless it was broken.
-      const fallback = hasFailure(smokeChecks) ? [] : baselines.get(account.homeRegion);
+      const fallback = hasPassed(smokeChecks, 'sign in') ? baselines.get(account.homeRegion) : [];
       const before = baselines.get(region) ?? fallback ?? [];
       const checks = (await runChecks(context, account, region)).map((check) => skipOldFailure(check, before));
       const skipped = checks.filter(({ verdict }) => verdict === 'skipped');

@@ -9,7 +9,7 @@ import { explainViolations } from '../topology/api-rules.ts';
 import { fingerprintOf } from './archive.ts';
 import { type Context, type DeployOptions, listMessage } from './context.ts';
 import { namedRegions } from './environment-stacks.ts';
-import { haveSameImages } from './record.ts';
+import { haveSameImages, isReplacingRelease } from './record.ts';
 import { planRollback } from './rollback-plan.ts';
 import { afterMigrations, SCHEMA_OF_SOURCES } from './schema.ts';
 import type { Survey } from './survey.ts';
@@ -132,9 +132,10 @@ function downgradeObjection({ downgrade }: Survey): string | undefined {
 }
 
 function rejectedObjection({ record, sources }: Survey): string | undefined {
-  const { rejected } = record.value;
+  const { rejected, rollout } = record.value;
   if (rejected?.release !== fingerprintOf(sources.stacks)) return undefined;
-  return `this release was rolled back, because ${rejected.cause}. Deploy a fix, or pass --retry`;
+  const fate = isReplacingRelease(rollout) ? 'is running, but was rejected' : 'was rolled back';
+  return `this release ${fate}, because ${rejected.cause}. Deploy a fix, or pass --retry`;
 }
 
 function restartObjection({ steps, planInput }: Survey): string | undefined {

@@ -60,7 +60,7 @@ export interface DeployRecord {
   readonly current?: Archive | undefined;
   readonly previous?: Archive | undefined;
   readonly rollout?: Rollout | undefined;
-  /** The release that was rolled back last. */
+  /** The last release that was rolled back, or that failed and could not be. */
   readonly rejected?: { readonly release: string; readonly cause: string } | undefined;
   /** The last known schema, for when the store is unreachable. */
   readonly schema?: SchemaState | undefined;

@@ -156,7 +156,11 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   if (!isReplacingRelease(rollout)) throw new Error('the release did not change, so there is nothing to roll back');
   const rollbackTarget = rollout.from;
   const { stacks, obstacles } = await checkRollback(context, state, rollbackTarget);
-  if (obstacles.length > 0) throw new Error(impossible(obstacles));
+  if (obstacles.length > 0) {
+    // A rerun has no account from before the release, so it could find this release healthy.
+    await record.update({ rejected: { release: rollout.release, cause } });
+    throw new Error(impossible(obstacles));
+  }
   await record.update({ rollout: { ...rollout, rollbackCause: cause } });
   const assembly = join(context.workFolder, 'rollback');
   writeAssembly(assembly, stacks);

@@ -7,7 +7,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { type SmokeTarget, withTarget } from './access.ts';
 import { acceptInvitation, clientOf, FIREFOX_SYNC, invite, readSyncKeyId } from './account.ts';
 import { CheckError, type Checks, createChecklist } from './checks.ts';
-import { checkSyncRecord, checkSyncToken, connectToStorage, requestToken } from './sync.ts';
+import { checkSyncToken, checkSyncUploads, connectToStorage, requestToken } from './sync.ts';
 
 /** All regions use the same account. */
 const ACCOUNT_NAME = 'existing-user';
@@ -85,9 +85,12 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
   const client = clientOf(target);
   const { check, checks } = createChecklist<`existing user's ${string}`>();
   const requireSession = await check("existing user's session", () => client.sessionStatus(user.sessionToken));
+  let refreshedToken: string | undefined;
   if (refreshToken !== undefined) {
     const grant = { grant_type: 'refresh_token', refresh_token: refreshToken, scope: FIREFOX_SYNC.scope };
-    await check("existing user's refresh token", () => requestOauthToken(target, grant, 'access_token'));
+    await check("existing user's refresh token", async () => {
+      refreshedToken = await requestOauthToken(target, grant, 'access_token');
+    });
   }
   const newSession = await check("existing user's password", () => {
     // The password gets one attempt, so the session must first show that the account has reached this region.
@@ -101,8 +104,9 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
   });
   if (syncEndpoint === undefined) return checks;
   const syncToken = await check("existing user's Sync uid", async () => {
+    const accessToken = refreshedToken ?? (await createAccessToken(target, user));
     // This sends the old key's id. A wrong key could get a new uid, which no rollback undoes.
-    const token = await requestToken(target, { keyId, accessToken: await createAccessToken(target, user) });
+    const token = await requestToken(target, { keyId, accessToken });
     if (token.api_endpoint !== syncEndpoint) throw await explainMove(target, syncEndpoint, token.api_endpoint);
     return token;
   });
@@ -112,7 +116,7 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
     if (Object(record).payload !== recordPayload)
       throw new Error(`GET ${RECORD_PATH} returned 200, but not the record that was stored`);
   });
-  await check("existing user's upload", () => checkSyncRecord(target, syncToken()));
+  await check("existing user's upload", () => checkSyncUploads(target, syncToken()));
   return checks;
 }
 

@@ -282,7 +282,7 @@ describe('an existing user', () => {
 
   test.each([
     ['record', RECORD],
-    ['upload', 'PUT /1.5/UID/storage/smoke/test'],
+    ['upload', 'POST /1.5/UID/storage/tabs'],
   ])('fails if the %s gets 404', async (name, route) => {
     const user = await create();
     faults = { [route]: [404, ''] };

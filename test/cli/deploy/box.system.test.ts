@@ -143,6 +143,15 @@ test('the resumed deploy says that existing users were not checked, and deletes 
   expect(deleteExistingUser).toHaveBeenCalledTimes(1);
 });
 
+test('a release whose pages derive another key is refused', async () => {
+  const before = project.templateOf(BOX);
+  project.edit('app/client/onepw.ts', (source) => source.replace("'unwrapBkey'", "'unwrapbkey'"));
+  const { result } = await project.deploy(['--yes', '--assembly', 'first']);
+  project.edit('app/client/onepw.ts', (source) => source.replace("'unwrapbkey'", "'unwrapBkey'"));
+  expect(result).toEqual({ code: 1, outcome: 'refused', cause: expect.stringContaining('derives other keys') });
+  expect(project.templateOf(BOX)).toBe(before);
+});
+
 test('a SQLite migration needs --allow-irreversible, and is then not rolled back', async () => {
   project.edit('app/storage/sql/migrate.ts', (source) =>
     source.replace("  '0001-accounts'", "  '9999-notes': { up: makeAccounts },\n  '0001-accounts'"),
@@ -155,4 +164,6 @@ test('a SQLite migration needs --allow-irreversible, and is then not rolled back
   const { result } = await project.deploy(['--yes', '--allow-irreversible'], { runSmokeTest });
   expect(result).toEqual({ code: 1, outcome: 'failed', cause: expect.stringMatching(/500\n.*rollback is not safe/) });
   expect(project.templateOf(BOX)).not.toBe(before);
+  const rerun = await project.deploy(['--yes', '--allow-irreversible']);
+  expect(rerun.result).toEqual({ code: 1, outcome: 'refused', cause: expect.stringMatching(/rejected.*500.*--retry/) });
 });

@@ -31,10 +31,11 @@ function deployWith({
   type Region = (typeof REGIONS)[number];
   const calls: string[] = [];
   const results = { east, west };
+  const smokeChecksOf = (region: Region) => ['create account', 'sign in'].map((name) => ({ ...smoke[region], name }));
   let now = 0;
   const services = {
     clock: { now: () => now, sleep: async (ms: number) => (now += ms) },
-    runSmokeTest: async (_: unknown, region: Region) => ({ checks: [smoke[region]] }),
+    runSmokeTest: async (_: unknown, region: Region) => ({ checks: smokeChecksOf(region) }),
     existingUser: {
       create: async (_: unknown, region: Region) => {
         calls.push(`create ${region}`);
@@ -65,7 +66,10 @@ function deployWith({
     steps: [{ action: { kind: 'verify' } }],
     planInput,
   } as unknown as Survey;
-  const baseline = { east: { checks: [smoke.east], quietAlarms: [] }, west: { checks: [smoke.west], quietAlarms: [] } };
+  const baseline = {
+    east: { checks: smokeChecksOf('east'), quietAlarms: [] },
+    west: { checks: smokeChecksOf('west'), quietAlarms: [] },
+  };
   /** @returns the deploy's last line. */
   const run = async () => {
     const { verify, describeUnchecked } = await prepareExistingUser(context, survey, baseline);
@@ -134,12 +138,21 @@ test.each([
     'checked only in part. Skipped: Sync uid: full',
     { creation: { user: {}, checks: [{ name: 'Sync uid', verdict: 'skipped', detail: 'full' }] } },
   ],
+  [
+    'checked only in part. Skipped: what an earlier deploy had already changed in west, in a schema or in Sync storage',
+    { releases: ['new', 'old'], planInput: { isUnverified: true } },
+  ],
 ])('existing users were %s', (text, situation) =>
   expect(deployWith(situation).run()).resolves.toBe(`Existing users were ${text}.`),
 );
 
-test('a deploy does not start if this host cannot create the account', () =>
-  expect(deployWith({ creation: { checks: [RATE_LIMITED] } }).run()).rejects.toThrow(DeployRefused));
+test.each([
+  ['a healthy region fails to create the account', { creation: { checks: [UNAVAILABLE] } }],
+  ['this host cannot complete the account', { creation: { user: {}, checks: [RATE_LIMITED] } }],
+  ['this host cannot check it', { west: [RATE_LIMITED] }],
+])('a deploy does not start if %s', (_, situation) =>
+  expect(deployWith(situation).run()).rejects.toThrow(DeployRefused),
+);
 
 test('what was not checked is the last line', () => {
   const printed: string[] = [];
