@@ -26,6 +26,8 @@ interface VerifiedToken extends Caller {
 
 interface AuthenticationOptions {
   readonly secrets: NodeSecretsReader;
+  /** The node URL that the client's MAC covers. @default the URL in the token */
+  readonly signedUrl?: string;
   /** ms since the epoch */
   readonly now: () => number;
 }
@@ -55,8 +57,9 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     const { uid, expires, node } = payload;
     if (node !== signedBy.node) throw unauthorized(`the token is for ${String(node).slice(0, 100)}`);
     if (!Number.isSafeInteger(uid) || typeof expires !== 'number') throw unauthorized('the token names no user');
-    const url = new URL(signedBy.node);
-    const address = { host: url.hostname, port: portOf(url), prefix: pathPrefixOf(signedBy.node) };
+    const { signedUrl = signedBy.node } = options;
+    const url = new URL(signedUrl);
+    const address = { host: url.hostname, port: portOf(url), prefix: pathPrefixOf(signedUrl) };
     const token = {
       uid: uid as number,
       expires,

@@ -21,6 +21,11 @@ export const SYNCSTORAGE_SETTINGS = z
     SYNCSTORAGE_PUBLIC_URL: httpUrl.describe(
       'storage node URL as it appears in tokens; clients sign its host, port and path',
     ),
+    SYNCSTORAGE_OTHER_NODE_URL: httpUrl
+      .optional()
+      .describe(
+        'public URL of another node whose host name fails over to this one; requests under that name get 503, or 401 if the user has moved here',
+      ),
     SYNCSTORAGE_SQLITE_FILE: absolutePath.optional().describe("SQLite database with all users' records"),
     SYNCSTORAGE_MYSQL_URL: mysqlUrl
       .optional()
@@ -63,7 +68,22 @@ export const SYNCSTORAGE_SETTINGS = z
       report('SYNCSTORAGE_MYSQL_ROLE_SECRET', 'must be set together with SYNCSTORAGE_MYSQL_URL');
     if ((value.SYNCSTORAGE_URL === undefined) !== (value.SYNCSTORAGE_DBWRITER_SECRET === undefined))
       report('SYNCSTORAGE_URL', 'must be set together with SYNCSTORAGE_DBWRITER_SECRET');
+    const otherNode = URL.parse(value.SYNCSTORAGE_OTHER_NODE_URL ?? '');
+    if (otherNode === null) return;
+    for (const name of ['SYNCSTORAGE_PUBLIC_URL', 'SYNCSTORAGE_URL'] as const) {
+      if (hostNameOf(otherNode.host) === hostNameOf(URL.parse(value[name] ?? '')?.host ?? ''))
+        report('SYNCSTORAGE_OTHER_NODE_URL', `a URL with another host name than ${name}`);
+    }
+    // Routes exist only below this node's path.
+    const publicUrl = URL.parse(value.SYNCSTORAGE_PUBLIC_URL);
+    if (publicUrl !== null && otherNode.pathname !== publicUrl.pathname)
+      report('SYNCSTORAGE_OTHER_NODE_URL', 'a URL with the same path as SYNCSTORAGE_PUBLIC_URL');
   });
+
+/** Normalizes `HOST[:PORT]` for comparison. It drops the port, which a load balancer may add or remove. */
+export function hostNameOf(host: string): string {
+  return host.toLowerCase().replace(/\.?(?::\d*)?$/, '');
+}
 
 export type SyncstorageConfig = Readonly<z.infer<typeof SYNCSTORAGE_SETTINGS>>;
 

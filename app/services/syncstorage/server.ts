@@ -11,6 +11,7 @@ import { RETRY_AFTER_SECONDS, UPLOAD_TIMEOUT_MS, WIPE_ON_404_PATHS } from '../..
 import { readReleaseVersion } from '../../platform/version.ts';
 import { createConflicts } from './conflicts.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
+import type { Failover } from './failover.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
 import { INTERNAL_LIMITS, LIMITS } from './limits.ts';
 import type { Caller, RecordStore } from './ports.ts';
@@ -38,6 +39,8 @@ interface ServerOptions {
    * the account store. They use it, for example, to have this service delete an account's Sync data.
    */
   readonly serviceCalls?: ServiceCalls | undefined;
+  /** Set if another node's host name can fail over to this node. */
+  readonly failover?: Failover | undefined;
   /** @default 512 */
   readonly connectionsMax?: number;
   /** Bytes of request and response bodies in memory. @default 16 MiB */
@@ -48,7 +51,7 @@ interface ServerOptions {
 }
 
 export function createStorageServer(options: ServerOptions): FastifyInstance {
-  const { log, now, drainMs, tls, store, collectGarbageIfNeeded } = options;
+  const { log, now, drainMs, tls, store, collectGarbageIfNeeded, failover } = options;
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const report = createFailureLog(log);
   const app = createHttpServer({
@@ -57,9 +60,11 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     requestTimeoutMs: UPLOAD_TIMEOUT_MS,
     drainMs,
     tls,
-    onUnroutable: (_error, _request, reply) => {
+    onUnroutable: (_error, request, reply) => {
+      reply.header(TIMESTAMP, serverTimestamp());
+      if (failover?.isForOtherNode(request)) return sendFailoverError(reply, failover);
       report({ statusCode: 404, reason: 'the path cannot be decoded' });
-      sendError(reply.header(TIMESTAMP, serverTimestamp()), new StorageRefused('no such path', { statusCode: 404 }));
+      sendError(reply, new StorageRefused('no such path', { statusCode: 404 }));
     },
     malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: String(REASONS.other) },
   });
@@ -74,11 +79,13 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   app.removeAllContentTypeParsers();
   // Disable Fastify's body parsing. Each route reads the body after the request has passed admission control.
   app.addContentTypeParser('*', (_request, _body, done) => done(null));
-  app.addHook('onRequest', (request, _reply, done) => {
+  app.addHook('onRequest', (request, reply, done) => {
     // Free Fastify's parsed query, which can use many times the memory of the query string. Routes parse the query
     // themselves.
     request.query = undefined;
     collectGarbageIfNeeded();
+    // Without a call to `done`, no later hook and no route runs.
+    if (failover?.isForOtherNode(request)) return sendFailoverError(reply, failover);
     done(request.is404 ? unknownPathError(request, store.addresses) : undefined);
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
@@ -169,6 +176,10 @@ function toStorageError(thrown: unknown): StorageRefused {
   if (statusCode === 413) return new StorageRefused(message, { statusCode, reason: 'tooLarge' });
   if (statusCode === 401 || statusCode === 415) return new StorageRefused(message, { statusCode });
   return new StorageRefused(message, { statusCode: statusCode < 500 ? 400 : 503 });
+}
+
+function sendFailoverError(reply: FastifyReply, failover: Failover): void {
+  void failover.refuse(reply.request).then((error) => void sendError(reply, error));
 }
 
 function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: StorageRefused): FastifyReply {

@@ -9,6 +9,7 @@ import { explainWriteError } from '../../storage/sqlite-errors.ts';
 import { createAuthentication } from './authentication.ts';
 import { startCleaning } from './cleaning.ts';
 import { readSyncstorageConfig, type SyncstorageConfig } from './config.ts';
+import { createFailover } from './failover.ts';
 import { createGcTrigger } from './garbage.ts';
 import { INTERNAL_LIMITS, MIB, MYSQL_QUOTA_MIB } from './limits.ts';
 import { createNodeSecrets, type NodeSecretsReader } from './node-secrets.ts';
@@ -30,6 +31,7 @@ export async function startSyncstorage({ log, environment }: ServiceContext): Pr
   });
   await assertHasSecret(secrets, config).catch((err: unknown) => log.error({ err }, 'cannot authenticate users'));
   const serviceCalls = await readInternalApiSettings(config);
+  const otherNodeUrl = config.SYNCSTORAGE_OTHER_NODE_URL;
   const app = createStorageServer({
     log,
     authenticate: createAuthentication({ secrets, now: Date.now }),
@@ -37,6 +39,7 @@ export async function startSyncstorage({ log, environment }: ServiceContext): Pr
     store,
     collectGarbageIfNeeded: createGcTrigger(),
     serviceCalls,
+    failover: otherNodeUrl === undefined ? undefined : createFailover({ otherNodeUrl, secrets, now: Date.now, log }),
     connectionsMax: config.SYNCSTORAGE_CONNECTIONS_MAX,
     bufferBytesMax: config.SYNCSTORAGE_BUFFER_MIB * MIB,
     now: Date.now,

@@ -1,4 +1,4 @@
-/** The storage service needs exactly one store. */
+/** The storage service needs exactly one store, and must be able to tell the other node's requests from its own. */
 
 import { expect, test } from '@jest/globals';
 import { readSyncstorageConfig } from '../../../../app/services/syncstorage/config.ts';
@@ -14,6 +14,22 @@ test.each([
   ['no store', {}, 'exactly one of this and SYNCSTORAGE_MYSQL_URL'],
   ['both stores', { ...URL_ONLY, SYNCSTORAGE_SQLITE_FILE: '/records.sqlite' }, 'exactly one'],
   ['MySQL without a login', URL_ONLY, 'SYNCSTORAGE_MYSQL_ROLE_SECRET'],
+  ['another node that is no URL', { SYNCSTORAGE_OTHER_NODE_URL: 'sync2' }, /OTHER_NODE_URL.*an http or https URL/],
+  [
+    'its own name as the other node',
+    { SYNCSTORAGE_OTHER_NODE_URL: 'https://SYNC.example.org.:8443' },
+    'another host name than SYNCSTORAGE_PUBLIC_URL',
+  ],
+  [
+    'its internal name as the other node',
+    { SYNCSTORAGE_OTHER_NODE_URL: 'https://sync2.example.org', SYNCSTORAGE_URL: 'http://sync2.example.org' },
+    'another host name than SYNCSTORAGE_URL',
+  ],
+  [
+    'another node with a different path',
+    { SYNCSTORAGE_OTHER_NODE_URL: 'https://sync2.example.org/sync' },
+    'the same path',
+  ],
 ])('rejects %s', (_name, settings, message) =>
   expect(() => readSyncstorageConfig({ ...COMMON, ...settings })).toThrow(message),
 );

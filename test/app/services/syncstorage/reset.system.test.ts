@@ -1,10 +1,10 @@
 /** Two real Firefoxes converge after `picl-idp nodes reset`, when their MySQL storage was restored or lost. */
 
-import { createServer } from 'node:http';
 import { expect, test } from '@jest/globals';
 import { findPorts } from '../../../../app/box/ports.ts';
 import { startBox } from '../../../../tools/rigs/box.ts';
 import { hasFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
+import { startRecordingForwarder } from '../../../../tools/rigs/recording-forwarder.ts';
 import { signUp, startSyncingFirefox, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { eventually } from '../../../support/until.ts';
@@ -62,13 +62,13 @@ async function syncedData(firefox: TestFirefox) {
     await using stack = new AsyncDisposableStack();
     const stopLater = <Started extends { stop(): Promise<unknown> }>(started: Started) =>
       stack.adopt(started, async () => void (await started.stop()));
-    const { port } = await findPorts({ port: 0 });
-    const node = `http://127.0.0.1:${port}`;
+    const dns = stopLater(await startRecordingForwarder());
+    const node = dns.url.replace('127.0.0.1', 'localhost');
     const box = stopLater(await startBox({ parameters: ['--storage-node', node], isInMemory: true }));
-    const startNode = async (url: string) =>
+    const startNode = async (url: string, environment: NodeJS.ProcessEnv = {}) =>
       stopLater(
         await startStorageProcess({
-          SYNCSTORAGE_PORT: new URL(url).port,
+          ...environment,
           SYNCSTORAGE_PUBLIC_URL: url,
           SYNCSTORAGE_SIGNING_SECRET: `file:${box.dataFolder}/secrets/token-signing.json`,
           SYNCSTORAGE_MYSQL_URL: settings().MYSQL_URL,
@@ -78,6 +78,7 @@ async function syncedData(firefox: TestFirefox) {
     const nodes = async (...parameters: string[]) =>
       expect(await piclIdp(['nodes', ...parameters, '--data', box.dataFolder])).toMatchObject({ code: 0 });
     const storage = await startNode(node);
+    dns.target = storage.url();
     await signUp(box, ANA);
     const first = stopLater(await startSyncingFirefox(box, ANA));
     await addBookmark(first, 'backed-up');
@@ -89,6 +90,7 @@ async function syncedData(firefox: TestFirefox) {
     await storage.kill();
     await restore();
     await storage.start();
+    dns.target = storage.url();
 
     await syncs(first);
     const second = stopLater(await startSyncingFirefox(box, ANA));
@@ -110,16 +112,11 @@ async function syncedData(firefox: TestFirefox) {
     for (const table of ['records', 'collections', 'users']) await sql(`delete from ${table}`);
     const replacement = `http://127.0.0.1:${(await findPorts({ port: 0 })).port}`;
     await nodes('add', replacement, '--capacity', '10');
-    await startNode(replacement);
+    await startNode(replacement, { SYNCSTORAGE_PORT: new URL(replacement).port, SYNCSTORAGE_OTHER_NODE_URL: node });
+    dns.target = replacement;
     await nodes('reset', node, '--lost');
-    // A running Firefox leaves a node's URL only after a 401 from it.
-    stack.use(
-      createServer((_request, response) => response.writeHead(401, { connection: 'close' }).end('0')).listen(
-        port,
-        '127.0.0.1',
-      ),
-    );
     const moved = { ...all, bookmarks: ['backed-up', 'lost', 'old-token', 'on-lost-node'] };
+    for (const firefox of [first, second]) await firefox.run(expireToken);
     await eventually(async () => expect([await syncedData(first), await syncedData(second)]).toEqual([moved, moved]));
   },
   600_000,

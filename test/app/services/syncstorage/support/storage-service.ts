@@ -6,6 +6,7 @@ import { createTokenSigner, type ServiceToken } from '../../../../../app/domain/
 import { writeHawkHeader } from '../../../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../../../app/platform/hawk/mac.ts';
 import { createAuthentication } from '../../../../../app/services/syncstorage/authentication.ts';
+import { createFailover } from '../../../../../app/services/syncstorage/failover.ts';
 import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
 import { createStorageServer } from '../../../../../app/services/syncstorage/server.ts';
 import type { ServiceCalls } from '../../../../../app/services/syncstorage/service-calls.ts';
@@ -45,6 +46,8 @@ interface ServiceOptions {
   readonly node?: string;
   /** The node's former address. */
   readonly earlierNode?: string;
+  /** A node whose host name fails over to this one. */
+  readonly otherNodeUrl?: string;
   /** Enables the internal API for dbwriters. */
   readonly serviceCalls?: ServiceCalls;
   readonly limits?: { readonly connectionsMax: number; readonly bufferBytesMax: number };
@@ -78,14 +81,19 @@ export interface ProtocolService extends ReturnType<typeof serveStore> {
 /** Opens a service on an empty database. */
 export type OpenService = (options?: Pick<ServiceOptions, 'quotaBytes' | 'lines'>) => Promise<ProtocolService>;
 
-export function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, lines, limits }: ServiceOptions) {
+export function serveStore(store: RecordStore, clock: { ms: number }, options: ServiceOptions) {
+  const { serviceCalls, lines, limits, otherNodeUrl } = options;
   const { addresses, admin } = store;
   const secrets = [SECRET];
   const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
   const now = () => clock.ms;
+  const log = lines === undefined ? pino({ enabled: false }) : pino({}, { write: (line) => void lines.push(line) });
+  const secretsReader = { current: nodeSecrets, renewed: nodeSecrets };
   const app = createStorageServer({
-    log: lines === undefined ? pino({ enabled: false }) : pino({}, { write: (line) => void lines.push(line) }),
-    authenticate: createAuthentication({ secrets: { current: nodeSecrets, renewed: nodeSecrets }, now }),
+    log,
+    authenticate: createAuthentication({ secrets: secretsReader, now }),
+    failover:
+      otherNodeUrl === undefined ? undefined : createFailover({ otherNodeUrl, secrets: secretsReader, now, log }),
     store,
     collectGarbageIfNeeded: () => undefined,
     serviceCalls,
@@ -96,7 +104,9 @@ export function serveStore(store: RecordStore, clock: { ms: number }, { serviceC
   return {
     app,
     clock,
+    log,
     secrets,
+    secretsReader,
     admin,
     user: (uid: number, claims: object = {}): SendRequest => userOf(uid, claims, { app, clock }),
     close: async () => {
