@@ -7,7 +7,7 @@ export type ImageKind = keyof RecordedImages;
 export const IMAGE_KINDS: readonly ImageKind[] = ['service', 'ring'];
 
 const MAX_SERVING_REGIONS = 2;
-/** Covers the fixed cost of the sample's Sync storage, and leaves about as much for data and traffic. */
+/** Covers the fixed cost of one of the sample's storage nodes, and leaves about as much for data and traffic. */
 const SYNC_BUDGET_DOLLARS = 1000;
 
 /** Returns `shape.twoRegions`. @throws RangeError for a single-instance environment. */
@@ -69,6 +69,7 @@ export function otherServingRegion(environment: Environment, region: Pick<Region
 export interface Sync extends Omit<SyncSettings, 'region' | 'budgetDollarsAMonth'> {
   readonly region: Region;
   readonly nodeUrl: string;
+  /** The allowance for all nodes together. */
   readonly budgetDollarsAMonth: number;
 }
 
@@ -78,7 +79,7 @@ export function syncOf(environment: Environment): Sync | undefined {
   if (settings === undefined) return undefined;
   const regionName = settings.region ?? primaryRegion(environment).name;
   const region = servingRegions(environment).find(({ name }) => name === regionName);
-  const { budgetDollarsAMonth = SYNC_BUDGET_DOLLARS } = settings;
+  const { budgetDollarsAMonth = SYNC_BUDGET_DOLLARS * (settings.nodePerRegion ? 2 : 1) } = settings;
   return region && { ...settings, region, nodeUrl: syncNodeUrl(environment, regionName), budgetDollarsAMonth };
 }
 
@@ -90,9 +91,28 @@ export function syncNodesOf(environment: Environment): readonly Sync[] {
   return region === undefined ? [first] : [first, { ...first, region, nodeUrl: syncNodeUrl(environment, region.name) }];
 }
 
+/** The storage node in a region, if it has one. */
+export function syncNodeOf(environment: Environment, { name }: Pick<Region, 'name'>): Sync | undefined {
+  return syncNodesOf(environment).find(({ region }) => region.name === name);
+}
+
+/** The storage node that is not `sync`, if there are two. */
+export function otherSyncNode(environment: Environment, sync: Sync): Sync | undefined {
+  return syncNodesOf(environment).find(({ nodeUrl }) => nodeUrl !== sync.nodeUrl);
+}
+
+/**
+ * The domain names of a region's storage node. Clients use `node`. The others exist only with two nodes: `node` is then
+ * an alias of `failover`, and health checks use `direct`, which never fails over and has no certificate.
+ */
+export function syncNodeNames({ publicZone }: Pick<Environment, 'publicZone'>, regionName: string) {
+  const node = `${regionName}.sync.${publicZone.name}`;
+  return { node, failover: `failover.${node}`, direct: `direct.${node}` };
+}
+
 /** The public URL of a region's storage node, as it appears in tokens. */
-export function syncNodeUrl({ publicZone }: Pick<Environment, 'publicZone'>, regionName: string): string {
-  return `https://${regionName}.sync.${publicZone.name}`;
+export function syncNodeUrl(environment: Pick<Environment, 'publicZone'>, regionName: string): string {
+  return `https://${syncNodeNames(environment, regionName).node}`;
 }
 
 /** Whether the stacks create an AWS budget. */

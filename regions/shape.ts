@@ -93,7 +93,7 @@ const sync = z.strictObject({
   ...clusterSize.shape,
   /** The node's Aurora cluster, with a writer and a standby. */
   mysql: syncMysql,
-  /** The allowance for Sync, which is added to the environment's budget. @default 1000 */
+  /** The allowance for all nodes together, which is added to the environment's budget. @default - 1000 for each node */
   budgetDollarsAMonth: integerBetween(1, 100_000).optional(),
   /** The quota per user. @default 1000 */
   quotaMiB: integerBetween(1, 1_000_000).optional(),

@@ -54,6 +54,8 @@ export interface BalancerProps {
   readonly ecdsaCertificates?: boolean | undefined;
 }
 
+type CertificateNames = Pick<BalancerProps, 'publicZoneId' | 'domainNames'>;
+
 /**
  * An Application Load Balancer that uses TLS to both clients and targets.
  * Resources: a load balancer, an ACM certificate, a target group and a listener. A public load balancer also redirects
@@ -73,6 +75,9 @@ export class Balancer extends Construct {
   readonly targetGroupFullName: string;
   readonly certificateArn: string;
   readonly ecdsaCertificateArn: string | undefined;
+  /** The `TargetGroup` metric dimension for Route 53's health checks. Undefined for an internal load balancer. */
+  readonly heartbeatTargetGroupFullName: string | undefined;
+  private readonly listenerArn: string;
 
   constructor(scope: Construct, id: string, props: BalancerProps) {
     super(scope, id);
@@ -100,19 +105,32 @@ export class Balancer extends Construct {
     const targetGroup = this.addTargets('Targets', props);
     this.certificateArn = this.addCertificate('Certificate', props);
     const listenerArn = this.addListeners(loadBalancer.attrLoadBalancerArn, targetGroup.attrTargetGroupArn, exposure);
-    const heartbeatTargetGroupArns = exposure === 'public' ? [this.addHeartbeats(listenerArn, props)] : [];
+    const heartbeats = exposure === 'public' ? this.addHeartbeats(listenerArn, props) : undefined;
+    this.listenerArn = listenerArn;
     this.ecdsaCertificateArn = props.ecdsaCertificates ? this.addEcdsaCertificate(listenerArn, props) : undefined;
     this.arn = loadBalancer.attrLoadBalancerArn;
     this.dnsName = loadBalancer.attrDnsName;
     this.hostedZoneId = loadBalancer.attrCanonicalHostedZoneId;
     this.fullName = loadBalancer.attrLoadBalancerFullName;
-    this.targetGroupArns = [targetGroup.attrTargetGroupArn, ...heartbeatTargetGroupArns];
+    this.targetGroupArns = [targetGroup.attrTargetGroupArn, ...(heartbeats ? [heartbeats.attrTargetGroupArn] : [])];
+    this.heartbeatTargetGroupFullName = heartbeats?.attrTargetGroupFullName;
     this.targetGroupFullName = targetGroup.attrTargetGroupFullName;
   }
 
   /** Makes CloudFormation create or update the load balancer only after the resource. */
   updateAfter(resource: CfnResource): void {
     (this.node.findChild('Balancer') as CfnLoadBalancer).addResourceDependency(resource);
+  }
+
+  /** Serves another name with an RSA certificate of its own. Adding the name to the default one would replace that. */
+  addDomainName(id: string, name: string, publicZoneId: string): { certificateArn: string; attachment: CfnResource } {
+    const certificateArn = this.addCertificate(`${id}Certificate`, { publicZoneId, domainNames: [name] });
+    // CloudFormation loses certificates when it updates a resource that lists several.
+    const attachment = new CfnListenerCertificate(this, `Https${id}`, {
+      listenerArn: this.listenerArn,
+      certificates: [{ certificateArn }],
+    });
+    return { certificateArn, attachment };
   }
 
   private addTargets(id: string, { vpcId, machinesPort, drainSeconds }: BalancerProps): CfnTargetGroup {
@@ -142,7 +160,7 @@ export class Balancer extends Construct {
     return certificateArn;
   }
 
-  private addCertificate(id: string, { publicZoneId, domainNames }: BalancerProps, keyAlgorithm?: string): string {
+  private addCertificate(id: string, { publicZoneId, domainNames }: CertificateNames, keyAlgorithm?: string): string {
     const [domainName, ...otherNames] = domainNames;
     return new CfnCertificate(this, id, {
       domainName,
@@ -183,7 +201,7 @@ export class Balancer extends Construct {
    * Routes Route 53 health checks to a second target group with the same instances. During a database outage these
    * checks fail many times a minute, which would distort the error rate of client requests.
    */
-  private addHeartbeats(listenerArn: string, props: BalancerProps): string {
+  private addHeartbeats(listenerArn: string, props: BalancerProps): CfnTargetGroup {
     const targetGroup = this.addTargets('HeartbeatTargets', props);
     new CfnListenerRule(this, 'Heartbeats', {
       listenerArn,
@@ -191,7 +209,7 @@ export class Balancer extends Construct {
       conditions: [{ field: 'path-pattern', pathPatternConfig: { values: [HEARTBEAT_PATH] } }],
       actions: [{ type: 'forward', targetGroupArn: targetGroup.attrTargetGroupArn }],
     });
-    return targetGroup.attrTargetGroupArn;
+    return targetGroup;
   }
 }
 

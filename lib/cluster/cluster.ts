@@ -1,7 +1,7 @@
 /** A service cluster: the stateless EC2 instances of one service (role), with dedicated subnets and a load balancer. */
 
 import type { CfnUpdatePolicy } from 'aws-cdk-lib';
-import { CfnScalingPolicy } from 'aws-cdk-lib/aws-autoscaling';
+import { type CfnAutoScalingGroup, CfnScalingPolicy } from 'aws-cdk-lib/aws-autoscaling';
 import { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { SubnetKind } from '../../regions/network-plan.ts';
@@ -78,6 +78,7 @@ export class Cluster extends Construct {
   readonly balancer: Balancer;
   /** The load balancer's security group. */
   readonly balancerGroup: SecurityGroup;
+  readonly autoScalingGroup: CfnAutoScalingGroup;
   /** The name of the Auto Scaling group. */
   readonly groupName: string;
   readonly plan: ClusterPlan;
@@ -124,7 +125,8 @@ export class Cluster extends Construct {
         why: 'AWS API calls',
       });
     }
-    this.groupName = this.addMachines(props);
+    this.autoScalingGroup = this.addMachines(props);
+    this.groupName = this.autoScalingGroup.ref;
   }
 
   /** The ARN of the instances' IAM role. */
@@ -132,8 +134,7 @@ export class Cluster extends Construct {
     return (this.node.findChild('Role') as InstanceRole).arn;
   }
 
-  // Creates the Auto Scaling group and returns its name.
-  private addMachines({ environment, region, network, plan, size, image }: ClusterProps): string {
+  private addMachines({ environment, region, network, plan, size, image }: ClusterProps): CfnAutoScalingGroup {
     const autoScalingGroup = createMachineGroup(this, 'Machines', {
       environment,
       role: plan.role,
@@ -180,7 +181,7 @@ export class Cluster extends Construct {
         },
       });
     }
-    return autoScalingGroup.ref;
+    return autoScalingGroup;
   }
 }
 

@@ -68,7 +68,21 @@ export function checkRegion(
   id: string,
   { environment, name: sharedName, region, everySeconds }: RegionCheck,
 ): string {
-  const name = regionalName(sharedName, region);
+  return addHealthCheck(scope, id, { environment, name: regionalName(sharedName, region), everySeconds })
+    .attrHealthCheckId;
+}
+
+interface HealthCheckOptions {
+  readonly environment: Environment;
+  /** A domain name that always resolves to the same load balancer. */
+  readonly name: string;
+  /** @default 10 */
+  readonly everySeconds?: number;
+}
+
+/** Adds a Route 53 health check of `/__heartbeat__`. */
+export function addHealthCheck(scope: Construct, id: string, options: HealthCheckOptions): CfnHealthCheck {
+  const { environment, name, everySeconds = HEALTH_CHECK_INTERVAL_SECONDS } = options;
   return new CfnHealthCheck(scope, id, {
     healthCheckConfig: {
       type: 'HTTPS',
@@ -81,5 +95,5 @@ export function checkRegion(
       failureThreshold: FAILURE_THRESHOLD,
     },
     healthCheckTags: [{ key: 'Name', value: name }],
-  }).attrHealthCheckId;
+  });
 }

@@ -59,8 +59,8 @@ export function addBalancerRecord(
   scope: Construct,
   id: string,
   { zoneId, name, balancer: { dnsName, hostedZoneId } }: BalancerRecordOptions,
-): void {
-  new CfnRecordSet(scope, id, {
+): CfnRecordSet {
+  return new CfnRecordSet(scope, id, {
     hostedZoneId: zoneId,
     name,
     type: 'A',

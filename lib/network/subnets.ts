@@ -3,7 +3,7 @@
  * they host: `ring` is Cassandra, `search` is OpenSearch, and `box` is the single-instance deployment.
  */
 
-import { hasGenerators, hasStore, isPrimary, isWitness, syncOf } from '../../regions/derived.ts';
+import { hasGenerators, hasStore, isPrimary, isWitness, syncNodeOf } from '../../regions/derived.ts';
 import { type SubnetKind, subnetsCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 
@@ -57,7 +57,7 @@ function clusteredKinds(environment: Environment, region: Region): readonly Subn
   const kinds = [
     ...SERVING_REGION_KINDS.filter((kind) => kind !== 'ring' || hasStore(environment, 'cassandra')),
     ...(hasStore(environment, 'mysql') ? (['mysql'] as const) : []),
-    ...(syncOf(environment)?.region.name === region.name ? (['syncstorage', 'syncdb'] as const) : []),
+    ...(syncNodeOf(environment, region) ? (['syncstorage', 'syncdb'] as const) : []),
   ];
   if (!isPrimary(environment, region)) return kinds;
   return [...kinds, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];

@@ -5,7 +5,7 @@
 
 import { MINUTE_MS } from '../../app/platform/durations.ts';
 import { readDbwriterConfig } from '../../app/services/dbwriter/config.ts';
-import { hasGenerators, syncOf } from '../../regions/derived.ts';
+import { hasGenerators, syncNodesOf, syncOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { allowed } from '../machine/policy.ts';
@@ -91,12 +91,12 @@ export function dbwriterPlan(
   };
 }
 
-/** `DBWRITER_STORAGE_NODE` is not set, because `picl-idp sync init` registers the node only once it works. */
+/** `DBWRITER_STORAGE_NODE` is not set, because `picl-idp sync init` registers a node only once it works. */
 function storageSettings(environment: Environment): Record<string, string | boolean> {
-  const sync = syncOf(environment);
-  if (sync === undefined) return {};
+  const urls = syncNodesOf(environment).map(({ nodeUrl }) => nodeUrl);
+  if (urls.length === 0) return {};
   return {
-    DBWRITER_STORAGE_URL: sync.nodeUrl,
+    [urls.length === 1 ? 'DBWRITER_STORAGE_URL' : 'DBWRITER_STORAGE_URLS']: urls.join(','),
     DBWRITER_STORAGE_SECRET: secretReference(environment, 'dbwriter-syncstorage'),
     DBWRITER_STORAGE_CLUSTERED: true,
   };

@@ -1,7 +1,7 @@
 /** The settings and IAM permissions of the Sync storage cluster, whose instances serve one storage node together. */
 
 import { readSyncstorageConfig } from '../../app/services/syncstorage/config.ts';
-import type { Sync } from '../../regions/derived.ts';
+import { otherSyncNode, type Sync } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { checkedSettings } from '../machine/user-data.ts';
@@ -22,10 +22,12 @@ export function syncstoragePlan(environment: Environment, sync: Sync, writerHost
   const { region, nodeUrl, quotaMiB } = sync;
   // `token-signing` would expose the secrets of all nodes.
   const nodeSecret = `sync-node/${region.name}` as const;
+  const otherNode = otherSyncNode(environment, sync);
   const settings = checkedSettings(readSyncstorageConfig, {
     ...listenSettings('SYNCSTORAGE'),
     SYNCSTORAGE_PUBLIC_URL: nodeUrl,
     SYNCSTORAGE_URL: nodeUrl,
+    ...(otherNode && { SYNCSTORAGE_OTHER_NODE_URL: otherNode.nodeUrl }),
     SYNCSTORAGE_MYSQL_URL: `mysql://${writerHost}:${MYSQL_PORT}/${SYNC_DATABASE}`,
     SYNCSTORAGE_MYSQL_ROLE_SECRET: secretReference(environment, 'sync-mysql-role/syncstorage'),
     SYNCSTORAGE_SIGNING_SECRET: secretReference(environment, nodeSecret),

@@ -1,9 +1,10 @@
-/** The two stacks of Sync storage: its database, and the instances that serve it. Only `monitoring` depends on them. */
+/** The two stacks of a Sync storage node: its database, and the instances that serve it. Only `monitoring` depends on them. */
 
 import type { Construct } from 'constructs';
-import { isPrimary, type Sync } from '../../regions/derived.ts';
+import { isPrimary, otherSyncNode, type Sync } from '../../regions/derived.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { Firewall } from '../edge/firewall.ts';
+import { SyncFailover } from '../edge/sync-failover.ts';
 import type { StartImage } from '../image/start-image.ts';
 import { Aurora } from '../mysql/aurora.ts';
 import { secretName } from '../names.ts';
@@ -54,14 +55,17 @@ export interface SyncStackProps extends RegionStackProps {
 }
 
 /**
- * One storage node. Its DNS record has no health check or failover, because no other region has its data.
- * Failure behavior: it survives the loss of a zone. While its region is down, Sync pauses and accounts keep working.
+ * One storage node. No other region has its data. If there are two nodes, each one's name fails over to the other.
+ * Failure behavior: it survives the loss of a zone. While its region is down, accounts keep working, and Sync pauses
+ * for its users until an operator moves them.
  */
 export class SyncStack extends RegionStack {
   readonly syncstorage: Cluster;
   /** The database, which is in the `syncdb` stack. */
   readonly aurora: Aurora;
   readonly firewall: Firewall | undefined;
+  /** Undefined if this is the only node. */
+  readonly failover: SyncFailover | undefined;
 
   constructor(scope: Construct, props: SyncStackProps) {
     const { environment, region, sync, networkStack, logsStack, aurora, image } = props;
@@ -89,7 +93,21 @@ export class SyncStack extends RegionStack {
       port: MYSQL_PORT,
       why: 'SQL reads and writes',
     });
-    addBalancerRecord(this, 'Name', { zoneId: environment.publicZone.id, name: plan.domainNames[0], balancer });
+    const record = addBalancerRecord(this, 'Name', {
+      zoneId: environment.publicZone.id,
+      name: plan.domainNames[0],
+      balancer,
+    });
+    const otherRegion = otherSyncNode(environment, sync)?.region;
+    if (otherRegion !== undefined) {
+      this.failover = new SyncFailover(this, 'Failover', {
+        environment,
+        region,
+        otherRegion,
+        cluster: this.syncstorage,
+      });
+      this.failover.retarget(record);
+    }
     if (sync.requestsPerAddressMax === undefined) return;
     this.firewall = new Firewall(this, 'Firewall', {
       environment,

@@ -10,7 +10,7 @@ import {
   isPrimary,
   primaryRegion,
   servingRegions,
-  syncOf,
+  syncNodeOf,
   twoRegionsOf,
   witnessRegion,
 } from '../../regions/derived.ts';
@@ -140,15 +140,15 @@ function createMysql(
   return new MysqlStack(scope, { environment, region, network, operatorSecretArn, ...mysql });
 }
 
-/** Creates the stacks of Sync storage, if it is in this region. */
+/** Creates the stacks of the region's Sync storage node, if it has one. */
 function createSync(
   scope: Construct,
   options: RegionOptions,
   logsStack: LogsStack,
 ): readonly [] | readonly [SyncdbStack, SyncStack] {
   const { environment, region, networks, secrets, images } = options;
-  const sync = syncOf(environment);
-  if (sync === undefined || sync.region.name !== region.name) return [];
+  const sync = syncNodeOf(environment, region);
+  if (sync === undefined) return [];
   const commonProps = { environment, region, sync, networkStack: networkOf(networks, region) };
   const syncdbStack = new SyncdbStack(scope, { ...commonProps, secretsStack: secrets });
   const image = serviceImage(images, options);

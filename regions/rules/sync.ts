@@ -1,6 +1,6 @@
 /** Validation rules for Sync storage. The rules in `size.ts` cover its instance type and counts. */
 
-import { servingRegions, syncNodeUrl } from '../derived.ts';
+import { servingRegions, syncNodeNames, syncNodeUrl } from '../derived.ts';
 import { type Candidates, type Rule, twoRegionsLocations } from './rule.ts';
 
 /** The token server's limit. `regions/` cannot import it, so a test keeps the two equal. */
@@ -20,14 +20,27 @@ export const SYNC_RULES: readonly Rule[] = [
         })),
   },
   {
+    id: 'sync-node-per-region',
+    rule: 'nodePerRegion needs two serving regions',
+    check: (candidates) =>
+      syncLocations(candidates)
+        .filter(({ sync, regionNames }) => sync.nodePerRegion && regionNames.length < 2)
+        .map(({ at }) => ({ path: `${at}.sync.nodePerRegion`, got: true, allowed: 'false' })),
+  },
+  {
     // Only an import keeps the schedules from deleting the master secret before the cluster, and imports are regional.
     id: 'sync-nightly-deletion',
-    rule: 'an environment with deletedAtHour must have Sync storage in its first region',
+    rule: 'an environment with deletedAtHour must have Sync storage only in its first region',
     check: (candidates) =>
       syncLocations(candidates)
         .filter(({ environment: { lifetime } }) => lifetime !== undefined && 'deletedAtHour' in lifetime)
-        .filter(({ sync, regionNames }) => sync.region !== undefined && regionNames.indexOf(sync.region) > 0)
-        .map(({ at, sync }) => ({ path: `${at}.sync.region`, got: sync.region })),
+        .flatMap(({ at, sync, regionNames }) => {
+          const isElsewhere = sync.region !== undefined && regionNames.indexOf(sync.region) > 0;
+          return [
+            ...(isElsewhere ? [{ path: `${at}.sync.region`, got: sync.region }] : []),
+            ...(sync.nodePerRegion ? [{ path: `${at}.sync.nodePerRegion`, got: true, allowed: 'false' }] : []),
+          ];
+        }),
   },
   {
     id: 'sync-capacity',
@@ -51,12 +64,16 @@ export const SYNC_RULES: readonly Rule[] = [
   },
   {
     id: 'sync-name-reserved',
-    rule: 'the names sync.ZONE and REGION.sync.ZONE are reserved for Sync storage',
+    rule: 'the names sync.ZONE and REGION.sync.ZONE are reserved for Sync storage, and with nodePerRegion also its direct. and failover. names',
     check: (candidates) =>
-      syncLocations(candidates).flatMap(({ label, environment, regionNames }) => {
+      syncLocations(candidates).flatMap(({ label, environment, sync, regionNames }) => {
         // A service named sync.ZONE would have the node's name as its regional name.
         const parent = `sync.${environment.publicZone.name}`;
-        const reserved = [parent, ...regionNames.map((name) => `${name}.${parent}`)];
+        const nodeNames = regionNames.map((name) => syncNodeNames(environment, name));
+        const reserved = [
+          parent,
+          ...nodeNames.flatMap((names) => (sync.nodePerRegion ? Object.values(names) : [names.node])),
+        ];
         return (['accountsName', 'tokensName'] as const)
           .map((field) => ({ path: `${label}.${field}`, got: environment[field] }))
           .filter(({ got }) => reserved.includes(got));

@@ -441,10 +441,27 @@ const EXAMPLES: readonly Example[] = [
     ],
   },
   {
+    broken: 'sync-node-per-region',
+    changes: {
+      'prod.regions[2]': undefined,
+      'prod.regions[1]': undefined,
+      'prod.shape.twoRegions.witness': { none: 'One region has no tie to break.' },
+      'prod.shape.twoRegions.sync.nodePerRegion': true,
+    },
+    faults: ['prod.shape.twoRegions.sync.nodePerRegion: got true, nodePerRegion needs two serving regions (false)'],
+  },
+  {
+    broken: 'sync-nightly-deletion',
+    changes: { 'loadtest.shape.twoRegions.sync': { ...SYNC, nodePerRegion: true } },
+    faults: [
+      'loadtest.shape.twoRegions.sync.nodePerRegion: got true, an environment with deletedAtHour must have Sync storage only in its first region (false)',
+    ],
+  },
+  {
     broken: 'sync-nightly-deletion',
     changes: { 'loadtest.shape.twoRegions.sync': { ...SYNC, region: 'us-west-2' } },
     faults: [
-      'loadtest.shape.twoRegions.sync.region: got "us-west-2", an environment with deletedAtHour must have Sync storage in its first region',
+      'loadtest.shape.twoRegions.sync.region: got "us-west-2", an environment with deletedAtHour must have Sync storage only in its first region',
     ],
   },
   {
@@ -471,7 +488,7 @@ const EXAMPLES: readonly Example[] = [
     broken: 'sync-name-reserved',
     changes: { 'prod.tokensName': 'sync.idp.example.org' },
     faults: [
-      'prod.tokensName: got "sync.idp.example.org", the names sync.ZONE and REGION.sync.ZONE are reserved for Sync storage',
+      'prod.tokensName: got "sync.idp.example.org", the names sync.ZONE and REGION.sync.ZONE are reserved for Sync storage, and with nodePerRegion also its direct. and failover. names',
     ],
   },
   {
