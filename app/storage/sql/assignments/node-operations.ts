@@ -53,11 +53,12 @@ export function createNodeOperations({ connection, now }: SqlStoreContext): Node
       withLock(['assignments'], async (transaction) => {
         const storedNode = await findNode(transaction, service, node);
         if (storedNode === undefined) return 'unknown-node';
+        // Without a new batch, the node would get no users until all other nodes had used up theirs.
+        const available = capacity && releaseBatchSize(capacity);
         await transaction
           .updateTable('nodes')
-          // Kysely skips undefined fields. A capacity change resets `available` to 0, and `chooseNode` refills it on
-          // demand.
-          .set({ node, capacity, available: capacity && 0, backoff: asNumber(closed), downed: asNumber(down) })
+          // Kysely skips undefined fields.
+          .set({ node, capacity, available, backoff: asNumber(closed), downed: asNumber(down) })
           .where('id', '=', storedNode.id)
           .execute();
         if (revokedAt !== undefined) {
