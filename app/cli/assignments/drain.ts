@@ -7,6 +7,9 @@ import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 
+/** A pass finds only the users who arrived during the previous one, so the second or third finds none. */
+const PASSES_MAX = 10;
+
 interface DrainOptions extends ServiceOptions {
   readonly perSecond: number;
   readonly dryRun: boolean;
@@ -32,8 +35,7 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
     await writer.updateNode({ service, node, closed: true });
     const progress = progressLine(options);
     const printProgress = (moved: number) => progress.print(`${moved} of about ${nodeRecord.load} users moved`);
-    const moved = await moveUsers(writer, { service, node, perSecond, printProgress });
-    progress.end();
+    const moved = await moveUsers(writer, { service, node, perSecond, printProgress }).finally(() => progress.end());
     output.log(
       json
         ? JSON.stringify({ node, moved })
@@ -50,19 +52,31 @@ interface MoveOptions {
   readonly printProgress: (moved: number) => void;
 }
 
-async function moveUsers(
-  writer: NodeWriter,
+/**
+ * Unassigns a closed node's users, until a whole pass finds none. On Cassandra, a user whose key changes during a pass
+ * can get a uid behind the cursor.
+ * @returns the number of users
+ */
+export async function moveUsers(
+  writer: Pick<NodeWriter, 'unassignNode'>,
   { service, node, perSecond, printProgress }: MoveOptions,
 ): Promise<number> {
-  const usersMax = Math.min(perSecond, UNASSIGN_BATCH_MAX);
   let moved = 0;
-  let cursor: string | undefined;
-  do {
-    const { unassigned, next } = await writer.unassignNode({ service, node, after: cursor, usersMax });
-    moved += unassigned;
-    cursor = next;
-    printProgress(moved);
-    if (unassigned > 0 && cursor !== undefined) await sleep((1000 * unassigned) / perSecond);
-  } while (cursor !== undefined);
-  return moved;
+  for (let pass = 0; pass < PASSES_MAX; pass += 1) {
+    // Later passes mostly skip users who have left, so large pages cause no burst of uploads.
+    const usersMax = pass === 0 ? Math.min(perSecond, UNASSIGN_BATCH_MAX) : UNASSIGN_BATCH_MAX;
+    const movedBefore = moved;
+    let cursor: string | undefined;
+    do {
+      const { unassigned, next } = await writer.unassignNode({ service, node, after: cursor, usersMax });
+      moved += unassigned;
+      cursor = next;
+      printProgress(moved);
+      if (unassigned > 0 && cursor !== undefined) await sleep((1000 * unassigned) / perSecond);
+    } while (cursor !== undefined);
+    if (moved === movedBefore) return moved;
+  }
+  throw new Error(
+    `${node} still gets new users after ${PASSES_MAX} passes: check that it is closed, and drain it again`,
+  );
 }

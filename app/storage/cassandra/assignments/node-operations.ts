@@ -7,6 +7,7 @@ import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
 import type { AssignmentStore, NodeRecord } from '../../assignment-ports.ts';
 import type { Row } from '../client.ts';
 import { numberOf, textOf } from '../columns.ts';
+import { hasAbandonedUid } from './assignment-row.ts';
 import { nodeValues } from './columns.ts';
 import { countUnpurgedUsers } from './left-data-operations.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
@@ -83,7 +84,7 @@ export function createNodeOperations(context: NodeContext): NodeOperations {
         const email = textOf(row, 'email');
         let isAssignedHere = false;
         await changeAssignment(context, { service, email }, (stored) => {
-          isAssignedHere = stored.uid === uid && !stored.isUnassigned;
+          isAssignedHere = !hasAbandonedUid(stored, uid);
           return isAssignedHere ? { ...stored, isUnassigned: true } : undefined;
         });
         if (isAssignedHere) unassigned += 1;
