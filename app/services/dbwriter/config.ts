@@ -28,6 +28,18 @@ import { DAY_MS } from '../../platform/durations.ts';
 import { checkReplication, mysqlReplicated } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 
+/** Each node costs a connection pool and five polling tasks. */
+const STORAGE_NODES_MAX = 8;
+const STORAGE_URLS_DESCRIPTION = `1 to ${STORAGE_NODES_MAX} different comma-separated http or https origins, in lowercase and without a default port or trailing slash`;
+/** Users are matched to nodes by exact URL, so another spelling would silently match nobody. */
+const isOrigin = (url: string) => httpUrl.safeParse(url).success && new URL(url).origin === url;
+const storageUrls = z
+  .string({ error: STORAGE_URLS_DESCRIPTION })
+  .transform((value): readonly string[] => value.split(',').map((url) => url.trim()))
+  .refine((urls) => urls.length <= STORAGE_NODES_MAX && new Set(urls).size === urls.length && urls.every(isOrigin), {
+    error: STORAGE_URLS_DESCRIPTION,
+  });
+
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const DBWRITER_SETTINGS = z
   .strictObject({
@@ -51,6 +63,11 @@ export const DBWRITER_SETTINGS = z
     DBWRITER_STORAGE_URL: httpUrl
       .optional()
       .describe('URL at which our storage service takes calls from dbwriters; unset for other storage servers'),
+    DBWRITER_STORAGE_URLS: storageUrls
+      .optional()
+      .describe(
+        'URLs of several nodes that run our storage service, in any order; replaces DBWRITER_STORAGE_URL and needs DBWRITER_STORAGE_CLUSTERED',
+      ),
     DBWRITER_STORAGE_SECRET: secretReference.optional().describe('secret shared with our storage service'),
     DBWRITER_STORAGE_AUTHORITY_FILE: absolutePath
       .optional()
@@ -61,7 +78,7 @@ export const DBWRITER_SETTINGS = z
     DBWRITER_STORAGE_CLUSTERED: flag
       .default(false)
       .describe(
-        'share the deletion of abandoned Sync data with the other dbwriters, including a daily purge; the node is DBWRITER_STORAGE_NODE, or else DBWRITER_STORAGE_URL',
+        'share the deletion of abandoned Sync data with the other dbwriters, including a daily purge; a single node is DBWRITER_STORAGE_NODE, or else DBWRITER_STORAGE_URL',
       ),
     DBWRITER_PUBLIC_URL: httpUrl.describe('public URL of the webheads; client request MACs cover its host and port'),
     DBWRITER_EXTERNAL_ACCOUNTS_URL: httpUrl
@@ -142,7 +159,8 @@ export const DBWRITER_SETTINGS = z
     checkMail(value, reportIssue);
     if (value.DBWRITER_SIGN_UP === 'open' && value.DBWRITER_SIGN_UP_ALLOW !== undefined)
       reportIssue('DBWRITER_SIGN_UP', 'closed when DBWRITER_SIGN_UP_ALLOW is set');
-    checkStorage(value, reportIssue);
+    if (value.DBWRITER_STORAGE_URLS === undefined) checkStorage(value, reportIssue);
+    else checkStorageList(value, reportIssue);
     checkTlsFiles('DBWRITER', value, reportIssue);
     if (value.DBWRITER_ENVIRONMENT === 'production') checkProduction(value, reportIssue);
   });
@@ -171,10 +189,18 @@ function checkStorage(value: DbwriterConfig, reportIssue: ReportIssue): void {
   if ((url === undefined) !== (secret === undefined))
     reportIssue('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
   if (url === undefined && value.DBWRITER_STORAGE_CLUSTERED)
-    reportIssue('DBWRITER_STORAGE_CLUSTERED', 'false unless DBWRITER_STORAGE_URL is set');
+    reportIssue('DBWRITER_STORAGE_CLUSTERED', 'false unless DBWRITER_STORAGE_URL or DBWRITER_STORAGE_URLS is set');
   // The single-host sweeper would also run on standby.
   if (url !== undefined && value.DBWRITER_MYSQL_REPLICATED && !value.DBWRITER_STORAGE_CLUSTERED)
     reportIssue('DBWRITER_STORAGE_CLUSTERED', 'true with DBWRITER_STORAGE_URL and DBWRITER_MYSQL_REPLICATED');
+}
+
+function checkStorageList(value: DbwriterConfig, reportIssue: ReportIssue): void {
+  for (const name of ['DBWRITER_STORAGE_URL', 'DBWRITER_STORAGE_NODE'] as const)
+    if (value[name] !== undefined) reportIssue(name, 'unset with DBWRITER_STORAGE_URLS');
+  if (value.DBWRITER_STORAGE_SECRET === undefined)
+    reportIssue('DBWRITER_STORAGE_SECRET', 'is required by DBWRITER_STORAGE_URLS');
+  if (!value.DBWRITER_STORAGE_CLUSTERED) reportIssue('DBWRITER_STORAGE_CLUSTERED', 'true with DBWRITER_STORAGE_URLS');
 }
 
 function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void {

@@ -15,7 +15,7 @@ export interface FeedConsumer<Entry> {
   /** Called whenever this dbwriter reaches the end of the feed. @default - no-op */
   readonly onCaughtUp?: () => Promise<void>;
   /** Receives every failure. @default - failures other than StoreUnavailable are logged with `errorMessage` */
-  readonly onError?: (error: unknown) => void;
+  readonly onError?: (error: unknown) => void | Promise<void>;
   /** @default - names the consumer */
   readonly errorMessage?: string;
   readonly everyMs: number;
@@ -52,7 +52,7 @@ export function startFeedConsumer<Entry extends { readonly cursor: string }>(
       while (!signal.aborted && (await consumeBatch(signal)));
     } catch (error) {
       if (onError === undefined) throw error;
-      if (!signal.aborted) onError(error);
+      if (!signal.aborted) await onError(error);
     }
   };
   return startPeriodicTask({ everyMs, work, errorMessage: consumer.errorMessage ?? `${reader} failed`, log });

@@ -23,12 +23,9 @@ import { openStore, type Store } from '../../storage/open.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountLookup } from './assignments/accounts.ts';
 import { createAssignmentCommands } from './assignments/assign-user.ts';
-import { type CleanupOptions, reportCleanupFailure, startCleanup } from './assignments/cleanup.ts';
 import { createNodeCommands } from './assignments/nodes.ts';
 import { startSweeper } from './assignments/sweeper.ts';
-import { createSyncData, type SyncData } from './assignments/sync-data.ts';
-import { startRevocationRelay, withTokenRevocation } from './assignments/token-revocation.ts';
-import { type ConflictOptions, startResolvingConflicts } from './assignments/uid-conflicts.ts';
+import { withTokenRevocation } from './assignments/token-revocation.ts';
 import { handleBounceMessage } from './bounces.ts';
 import type { CommandContext } from './commands/context.ts';
 import { createCommands } from './commands/create-commands.ts';
@@ -40,10 +37,10 @@ import { readKeyring } from './keyring.ts';
 import { createLimits } from './limits/limits.ts';
 import { createMailQueue } from './mails/queue.ts';
 import { startMailRetries } from './mails/retries.ts';
+import { openManagedStorage, startNodeJobs } from './managed-storage.ts';
 import { createOperatorCommands } from './operator/commands.ts';
 import { startPruning } from './pruning.ts';
 import { createDbwriterServer, defineCaller } from './server.ts';
-import { openStorageClient } from './storage-client.ts';
 
 export async function startDbwriter({ log, environment }: ServiceContext): Promise<RunningService> {
   const config = readDbwriterConfig(environment);
@@ -71,8 +68,8 @@ export async function startDbwriter({ log, environment }: ServiceContext): Promi
   const { DBWRITER_LIMITS: enabled, DBWRITER_LOCKOUT: lockout, DBWRITER_RATE_LIMIT_EXEMPT: exempt } = config;
   const limits = createLimits({ store, now, enabled, lockout, exempt, hashKey: limitsKey });
   const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
-  const storage = openStorageService(config, log);
-  const syncData = storage && createSyncData({ ...storage, reader: store, accountsHost });
+  const storage = openManagedStorage(config, { reader: store, accountsHost }, log);
+  const syncData = storage?.syncData;
   const isCluster = config.DBWRITER_STORAGE_CLUSTERED;
   const context: CommandContext = {
     store: syncData ? withTokenRevocation(store, syncData, log, { inBackground: isCluster }) : store,
@@ -91,11 +88,10 @@ export async function startDbwriter({ log, environment }: ServiceContext): Promi
   const commands = createCommands(context);
   const accountOf = createAccountLookup(store, externalUrl === undefined ? accountsHost : undefined);
   const node = isCluster ? undefined : config.DBWRITER_STORAGE_NODE;
-  const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
-  const cleanup = isCluster && storage ? { ...storage, store, accountOf, now, log } : undefined;
-  const conflicts = storage && { ...storage, store, accountsHost, log };
-  const startWork = () =>
-    startBackgroundWork(config, { store, queue, syncData, cleanup, conflicts, accountsHost, now, log });
+  const sweeper = startSweeper({ store, accountOf, storage: storage?.nodes[0]?.storage, node, now, log });
+  const startStorageJobs = () =>
+    startNodeJobs(storage?.nodes ?? [], { store, accountOf, accountsHost, isCluster, now, log });
+  const startWork = () => startBackgroundWork(config, { store, queue, startStorageJobs, accountsHost, now, log });
   const role =
     settings.STORE === 'mysql' && config.DBWRITER_MYSQL_REPLICATED
       ? await startWriterRole({ settings, region: config.DBWRITER_REGION, startWork, log })
@@ -126,7 +122,7 @@ export async function startDbwriter({ log, environment }: ServiceContext): Promi
           ...createNodeCommands({
             store,
             accountsHost,
-            storage: storage?.storage,
+            storageOf: storage?.storageOf,
             now,
             minUid: config.DBWRITER_MIN_UID,
           }),
@@ -170,22 +166,17 @@ async function startBackgroundWork(
   deps: {
     store: Store;
     queue: ReturnType<typeof createMailQueue>;
-    syncData: SyncData | undefined;
-    cleanup: CleanupOptions | undefined;
-    conflicts: ConflictOptions | undefined;
+    startStorageJobs: () => () => Promise<unknown>;
     accountsHost: string;
     now: () => number;
     log: Log;
   },
 ): Promise<() => Promise<unknown>> {
-  const { store, queue, syncData, cleanup, conflicts, accountsHost, now, log } = deps;
+  const { store, queue, startStorageJobs, accountsHost, now, log } = deps;
   const stopRelay = await startRelay(config, { store, accountsHost, now, log });
   const { DBWRITER_JOURNAL: journal } = config;
   const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
-  const stopCleanup = cleanup && startCleanup(cleanup);
-  const stopConflicts = conflicts && startResolvingConflicts(conflicts);
-  const onError = cleanup && ((error: unknown) => reportCleanupFailure(log, 'token revocation', error));
-  const stopRevocations = syncData && startRevocationRelay(syncData, { store, now, log, onError });
+  const stopStorageJobs = startStorageJobs();
   const stopMailRetries = startMailRetries({ store, queue, now, log });
   const stopPruning = startPruning({
     store,
@@ -214,16 +205,7 @@ async function startBackgroundWork(
     .then(() => addStorageNode(store, config))
     .catch(() => undefined);
   return () =>
-    Promise.all([
-      stopPruning(),
-      stopMailRetries(),
-      stopRelay?.(),
-      stopJournal?.(),
-      stopRevocations?.(),
-      stopCleanup?.(),
-      stopConflicts?.(),
-      bounces?.stop(),
-    ]);
+    Promise.all([stopPruning(), stopMailRetries(), stopRelay?.(), stopJournal?.(), stopStorageJobs(), bounces?.stop()]);
 }
 
 /**
@@ -238,18 +220,6 @@ async function addStorageNode(
   for (const existing of await store.nodesOf(SYNC_SERVICE))
     if (existing.node !== node && existing.load === 0 && existing.node.startsWith('http://127.0.0.1:'))
       await store.removeNode(SYNC_SERVICE, existing.node);
-}
-
-function openStorageService(config: DbwriterConfig, log: Log) {
-  const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = config;
-  if (url === undefined || secret === undefined) return undefined;
-  const { client, close } = openStorageClient({
-    url,
-    secret,
-    authorityFile: config.DBWRITER_STORAGE_AUTHORITY_FILE,
-    log,
-  });
-  return { storage: client, node: config.DBWRITER_STORAGE_NODE ?? url, close };
 }
 
 /**

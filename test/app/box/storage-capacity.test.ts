@@ -27,7 +27,7 @@ afterEach(async () => {
 const setByOperator = (capacity: number) => store.updateNode(service, { node, capacity });
 
 function apply(capacity: number, isFirstStart: boolean): Promise<void> {
-  const writer = createNodeCommands({ store, accountsHost: 'sync.example.org', storage: undefined, now: Date.now });
+  const writer = createNodeCommands({ store, accountsHost: 'sync.example.org', now: Date.now });
   return applyCapacity(writer, { folder: temporary.folder, node, capacity, isFirstStart, log });
 }
 

@@ -150,6 +150,25 @@ test('an empty environment reports every required setting', () => {
   ]);
 });
 
+test.each([
+  ['DBWRITER_STORAGE_URLS', 'https://a.example,https://a.example'],
+  ['DBWRITER_STORAGE_URLS', 'https://a.example,'],
+  ['DBWRITER_STORAGE_URLS', 'https://A.example:443'],
+  ['DBWRITER_STORAGE_URLS', [...'abcdefghi'].map((name) => `https://${name}.example`).join()],
+  ['DBWRITER_STORAGE_URL', 'https://a.example'],
+  ['DBWRITER_STORAGE_NODE', 'https://a.example'],
+  ['DBWRITER_STORAGE_SECRET', undefined],
+  ['DBWRITER_STORAGE_CLUSTERED', 'false'],
+])('a dbwriter with several storage nodes rejects %s=%s', (name, value) => {
+  const valid = {
+    DBWRITER_STORAGE_URLS: 'https://a.example, https://b.example',
+    DBWRITER_STORAGE_SECRET: 'file:/pair.json',
+    DBWRITER_STORAGE_CLUSTERED: 'true',
+  };
+  expect(dbwriterErrors(valid)).toEqual([]);
+  expect(dbwriterErrors({ ...valid, [name]: value })).toEqual([expect.stringMatching(`^${name}\\b`)]);
+});
+
 test('the daily purge needs a storage service, which needs the purge on replicated MySQL', () => {
   expect(dbwriterErrors({ DBWRITER_STORAGE_CLUSTERED: 'true' })).toEqual([
     expect.stringContaining('DBWRITER_STORAGE_URL'),

@@ -1,5 +1,5 @@
 /**
- * Deletes abandoned Sync data when many dbwriters share one storage service. Three jobs follow the store's queue of
+ * Deletes abandoned Sync data from a storage node that many dbwriters share. Three jobs follow the store's queue of
  * abandoned uids at different delays. Each has a lease and a stored cursor, so it handles an entry once, whatever the
  * number of dbwriters and restarts. On Cassandra, leases are regional, and each region repeats the idempotent calls.
  */
@@ -31,11 +31,13 @@ const LEASE_MS = MINUTE_MS;
 const RETAINED_UIDS_MAX = 50_000;
 
 export interface CleanupOptions {
-  readonly store: Pick<Store, 'takeFeed' | 'leftData' | 'forgetData' | 'findUser'>;
+  readonly store: Pick<Store, 'takeFeed' | 'leftData' | 'forgetData' | 'findUser' | 'nodesOf'>;
   readonly accountOf: AccountLookup;
   readonly storage: () => Promise<StorageClient>;
-  /** The storage service's node URL. Data on other nodes is left to `picl-idp purge`. */
+  /** The storage service's node URL. Data on other nodes is left to their own jobs, or to `picl-idp purge`. */
   readonly node: string;
+  /** Gives each of several nodes its own cursors and leases. @default '' */
+  readonly readerSuffix?: string;
   /** ms since the epoch */
   readonly now: () => number;
   readonly log: Log;
@@ -52,17 +54,18 @@ interface Job extends Pick<FeedConsumer<LeftData>, 'reader' | 'everyMs' | 'deliv
 
 /** @returns a stop function */
 export function startCleanup(options: CleanupOptions): () => Promise<unknown> {
-  const { store, node, now, log } = options;
+  const { store, node, readerSuffix = '', now, log } = options;
   const stops = [sweepJob(options), purgeJob(options), forgetJob(options)].map((job) =>
     startFeedConsumer<LeftData>({
       ...job,
+      reader: job.reader + readerSuffix,
       everyMs: options.everyMs ?? job.everyMs,
       read: async (after, rowsMax) => {
         job.onRead?.(after);
-        const entries = await store.leftData(SYNC_SERVICE, { leftBefore: job.cutoff(), after, rowsMax });
-        return entries.some((entry) => entry.node === node && entry.isNodeDown) ? [] : entries;
+        if ((await readNodeState(store, node)) === 'down') return [];
+        return store.leftData(SYNC_SERVICE, { leftBefore: job.cutoff(), after, rowsMax });
       },
-      onError: (error) => reportCleanupFailure(log, job.reader, error),
+      onError: (error) => reportCleanupFailure(log, `${job.reader} on ${node}`, error),
       batchSize: PAGE_SIZE,
       leaseMs: LEASE_MS,
       store,
@@ -71,6 +74,20 @@ export function startCleanup(options: CleanupOptions): () => Promise<unknown> {
     }),
   );
   return () => Promise.all(stops.map((stop) => stop()));
+}
+
+/** Returns what the operator has declared. It does not call the node. */
+export async function readNodeState(
+  store: Pick<Store, 'nodesOf'>,
+  node: string,
+): Promise<'up' | 'down' | 'unregistered'> {
+  const record = (await store.nodesOf(SYNC_SERVICE)).find((candidate) => candidate.node === node);
+  if (record === undefined) return 'unregistered';
+  return record.down ? 'down' : 'up';
+}
+
+export function wrongNodeError(node: string): Error {
+  return new Error(`the storage service does not serve ${node}: check its SYNCSTORAGE_PUBLIC_URL`);
 }
 
 /** Logs a failure, and counts it for the alarm. */
@@ -86,6 +103,16 @@ function sweepJob(options: CleanupOptions): Job {
   // Deleting an account retires its users, so a local read saves most cross-region reads.
   const isAccountDeleted = async (email: string, user: Assignment | undefined) =>
     user?.generation === RETIRED_GENERATION && (await accountOf(email)).state === 'deleted';
+  // An account that was deleted on another node may have data here too, from before a move or a restore.
+  const deleteMovedAccounts: Job['deliver'] = async (entries, signal) => {
+    const emails = new Set(entries.filter((entry) => entry.node !== node).map(({ email }) => email));
+    if (emails.size === 0 || (await readNodeState(store, node)) === 'unregistered') return;
+    for (const email of emails) {
+      signal.throwIfAborted();
+      const { user } = await store.findUser({ service: SYNC_SERVICE, email });
+      if (await isAccountDeleted(email, user)) await deleteOwnedData(await options.storage(), email);
+    }
+  };
   let deliveredCursor: string | undefined;
   // A restore sets the cursor back, and may make the remembered uids current again.
   const onRead = (after: string | undefined) => {
@@ -107,6 +134,7 @@ function sweepJob(options: CleanupOptions): Job {
       latestUids.set(email, uid);
     }
     await callStorage(options, { method: 'deleteData', uids: obsoleteUids, signal });
+    await deleteMovedAccounts(entries, signal);
     for (const [email, uid] of latestUids) retainedUids.set(email, uid);
     deliveredCursor = entries.at(-1)?.cursor;
   };
@@ -156,8 +184,7 @@ async function callStorage({ storage, node }: CleanupOptions, { method, uids, si
   for (let start = 0; start < users.length; start += USERS_PER_CALL) {
     signal.throwIfAborted();
     const client = await storage();
-    if (!(await client[method](users.slice(start, start + USERS_PER_CALL))))
-      throw new Error(`the storage service does not serve ${node}: check its SYNCSTORAGE_PUBLIC_URL`);
+    if (!(await client[method](users.slice(start, start + USERS_PER_CALL)))) throw wrongNodeError(node);
   }
 }
 

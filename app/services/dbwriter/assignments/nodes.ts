@@ -7,9 +7,9 @@ import { USER_PAGE_SIZE } from '../../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../../storage/commands/table.ts';
 import type { AccountReader } from '../../../storage/ports.ts';
 import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
-import type { StorageClient } from '../../syncstorage/client.ts';
 import { retryOnConflict } from './assign-user.ts';
 import { switchUser } from './switch-user.ts';
+import type { ConnectToStorage } from './sync-data.ts';
 
 /** Maximum clock skew between dbwriters. Added to the revocation time so that it also covers concurrent assignments. */
 const CLOCK_SKEW_MS = 5000;
@@ -24,15 +24,15 @@ const ACCOUNT_UID = /^[0-9a-f]{32}$/;
 export function createNodeCommands({
   store,
   accountsHost,
-  storage,
+  storageOf,
   now,
   minUid,
 }: {
   readonly store: AssignmentStore & Pick<AccountReader, 'accountByEmail' | 'accountByUid'>;
   /** The issuer host, as it appears in certificates. */
   readonly accountsHost: string;
-  /** Connects to the storage service whose usage is known. @default - there is none */
-  readonly storage?: (() => Promise<StorageClient>) | undefined;
+  /** Finds the storage service that knows the usage on a node. @default - there is none */
+  readonly storageOf?: ((node: string) => ConnectToStorage | undefined) | undefined;
   readonly now: () => number;
   /** The lowest uid to assign. @default 1 */
   readonly minUid?: number;
@@ -74,6 +74,7 @@ export function createNodeCommands({
       const users = [];
       for (const email of emails.slice(0, limit)) {
         const { user } = await store.confirmedUser({ service, email }, REQUESTER);
+        const storage = user && storageOf?.(user.node);
         const usage = user && storage && (await (await storage()).usage([{ uid: user.uid, node: user.node }]));
         const storageBytes = usage ? Object.values(usage).reduce((sum, bytes) => sum + bytes, 0) : null;
         users.push({ email, retired: await isRetired({ service, email }, user), storageBytes });

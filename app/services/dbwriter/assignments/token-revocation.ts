@@ -14,7 +14,7 @@ import type { SyncData } from './sync-data.ts';
 /** How long a command waits for the storage service. Its own caller times out after 1,700 ms. */
 const WAIT_TIMEOUT_MS = 500;
 /** Each poll and each batch writes the lease, and few events need a call. */
-const RELAY = { reader: 'storage', everyMs: 10_000, batchSize: 200 } as const;
+const RELAY = { everyMs: 10_000, batchSize: 200 } as const;
 /** Lets a batch of revocations reach another region within the lease. */
 const RELAY_CONCURRENCY = 4;
 
@@ -42,14 +42,20 @@ export function withTokenRevocation<Store extends AccountStore>(
   return Object.create(store, { setPassword: { value: setPassword } });
 }
 
+interface RevocationRelayOptions extends Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs' | 'onError'> {
+  /** Gives each of several nodes its own cursor and lease. @default '' */
+  readonly readerSuffix?: string;
+}
+
 /** Safe to run on several dbwriters. @returns a stop function */
 export function startRevocationRelay(
-  syncData: SyncData,
-  options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs' | 'onError'>,
+  syncData: Pick<SyncData, 'revokeTokens'>,
+  options: RevocationRelayOptions,
 ): () => Promise<void> {
   return startEventRelay({
     ...RELAY,
     ...options,
+    reader: `storage${options.readerSuffix ?? ''}`,
     deliver: (events) =>
       forEachConcurrent(events, { atOnce: RELAY_CONCURRENCY }, async ({ kind, uid, at, details }) => {
         if ((kind === 'reset' || kind === 'passwordChange') && at > options.now() - REVOCATION_RETENTION_MS)

@@ -11,6 +11,7 @@ import {
   isInvited,
   type SealedAccountRecord,
 } from '../../../storage/records.ts';
+import type { ConnectToStorage } from '../assignments/sync-data.ts';
 import type { CommandContext } from '../commands/context.ts';
 import { checkDecryption } from '../decryption-check.ts';
 
@@ -55,19 +56,16 @@ export async function summarize(
 }
 
 /**
- * Operators must be able to manage accounts while the storage service is down. The returned function gives up after
- * the first failure, because one timeout per account would exceed the timeout of the whole page.
+ * Operators must be able to manage accounts while a storage node is down. The returned function gives up on a node
+ * after its first failure, because one timeout per account would exceed the timeout of the whole page.
  */
 function createMeasure({ syncData }: CommandContext) {
-  let isDown = false;
-  return async (uid: string) => {
-    if (isDown) return undefined;
-    return syncData?.measure(uid).catch((error: unknown) => {
+  const failedNodes = new Set<ConnectToStorage>();
+  return async (uid: string) =>
+    syncData?.measure(uid, failedNodes).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
-      isDown = true;
       return undefined;
     });
-  };
 }
 
 function stateOf(account: AccountRecord, { suspendedAt }: Security): AccountSummary['state'] {

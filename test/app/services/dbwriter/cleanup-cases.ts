@@ -63,7 +63,7 @@ export function cleanupCases(open: () => Promise<OpenedStore>): void {
       return lease;
     };
     const options: CleanupOptions = {
-      store: { takeFeed, leftData: store.leftData, forgetData: store.forgetData, findUser: store.findUser },
+      store: Object.create(store, { takeFeed: { value: takeFeed } }),
       accountOf: createAccountLookup(store, accountsHost),
       storage: connect,
       node: NODE,

@@ -1,7 +1,7 @@
 /** Runs the cleanup of Sync data with the accounts in real MySQL. */
 
 import { writeFile } from 'node:fs/promises';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { sql } from 'kysely';
 import { findPorts } from '../../../../app/box/ports.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
@@ -14,17 +14,24 @@ import { until } from '../../../support/until.ts';
 import { dbwriterVariables } from '../../loadtest/store-command.ts';
 import { openStorageService } from '../syncstorage/support/storage-service.ts';
 import { cleanupCases } from './cleanup-cases.ts';
+import { twoNodeCases } from './two-nodes-cases.ts';
 
 const server = useMysql();
 let store: Awaited<ReturnType<typeof openMysqlStore>>;
 
-cleanupCases(async () => {
+async function open() {
   await emptyDatabase(server());
   store = await openMysqlStore(server());
   return { store, close: store.close };
-});
+}
+
+describe('one node', () => cleanupCases(open));
+describe('two nodes', () => twoNodeCases(open));
 
 test('listing the queue reads neither purged nor current users', async () => {
+  await using stack = new AsyncDisposableStack();
+  stack.defer((await open()).close);
+  await store.addNode('sync-1.5', { node: 'https://external.example', capacity: 1 });
   const run = async (text: string) => (await sql.raw<{ Value: string }>(text).execute(server().operator.database)).rows;
   const rowsRead = async () => Number((await run("show global status like 'Innodb_rows_read'"))[0]?.Value);
   const assign = () => assignUser(store, 'ana@accounts.example', { node: 'https://external.example' });
@@ -40,41 +47,50 @@ test('listing the queue reads neither purged nor current users', async () => {
   expect((await rowsRead()) - before).toBeLessThan(500);
 });
 
-test('a dbwriter process in replicated mode is healthy without storage, and deletes data once it is up', async () => {
-  await using stack = new AsyncDisposableStack();
-  const { port } = await findPorts({ port: 0 });
-  const node = `http://127.0.0.1:${port}`;
-  const secrets = { current: { id: 'dbwriter-1', key: 'ef'.repeat(32) } };
-  const storage = openStorageService({ node, serviceCalls: { url: node, secrets } });
-  stack.defer(storage.close);
-  const email = `${'0b'.repeat(16)}@accounts.example`;
-  await store.addNode('sync-1.5', { node, capacity: 1 });
-  const uid = await assignUser(store, email, { node });
-  storage.writer.write({ uid, collection: 'tabs' }, [{ id: 'a', payload: 'x', sortindex: undefined, ttl: undefined }]);
-  await store.retireUser(email);
-  await sql`update users set replaced_at = replaced_at - ${DAY_MS}`.execute(server().operator.database);
+test.each(['STORAGE_URL', 'STORAGE_URLS'])(
+  'a replicated dbwriter with %s is healthy without storage, and deletes data once it is up',
+  async (setting) => {
+    await using stack = new AsyncDisposableStack();
+    stack.defer((await open()).close);
+    const { port, deadPort } = await findPorts({ port: 0, deadPort: 0 });
+    const deadNode = `http://127.0.0.1:${deadPort}`;
+    const node = `http://127.0.0.1:${port}`;
+    const secrets = { current: { id: 'dbwriter-1', key: 'ef'.repeat(32) } };
+    const storage = openStorageService({ node, serviceCalls: { url: node, secrets } });
+    stack.defer(storage.close);
+    const email = `${'0b'.repeat(16)}@accounts.example`;
+    await store.addNode('sync-1.5', { node, capacity: 1 });
+    await store.addNode('sync-1.5', { node: deadNode, capacity: 1 });
+    await assignUser(store, email, { node: deadNode });
+    const uid = await assignUser(store, email, { node });
+    storage.writer.write({ uid, collection: 'tabs' }, [
+      { id: 'a', payload: 'x', sortindex: undefined, ttl: undefined },
+    ]);
+    await store.retireUser(email);
+    await sql`update users set replaced_at = replaced_at - ${DAY_MS}`.execute(server().operator.database);
 
-  const folder = tempDir();
-  await writeFile(`${folder}/pair`, JSON.stringify(secrets), { mode: 0o600 });
-  await writeFile(`${folder}/keyring`, JSON.stringify(createKeyring()), { mode: 0o600 });
-  const variables = dbwriterVariables('local', `file:${folder}/pair`, {
-    ...server().settings('dbwriter'),
-    ENVIRONMENT: 'development',
-    PORT: 0,
-    DRAIN_MS: 0,
-    MAIL_TRANSPORT: 'none',
-    SEALING_KEYRING_SECRET: `file:${folder}/keyring`,
-    MYSQL_REPLICATED: true,
-    STORAGE_URL: node,
-    STORAGE_SECRET: `file:${folder}/pair`,
-    STORAGE_CLUSTERED: true,
-  });
-  const dbwriter = forkService('app/services/dbwriter/main.ts', variables);
-  stack.defer(async () => expect(await stopProcess(dbwriter, 'SIGTERM')).toBe(0));
-  const heartbeat = `http://127.0.0.1:${await reportedPort(dbwriter, 'http')}/__heartbeat__`;
-  await until('a heartbeat', async () => (await fetch(heartbeat)).ok);
-  expect((await storage.admin.usageOf(uid)).size).toBe(1);
-  storage.clock.ms = Date.now();
-  await storage.app.listen({ host: '127.0.0.1', port });
-  await until('the deletion', async () => (await storage.admin.usageOf(uid)).size === 0);
-});
+    const folder = tempDir();
+    await writeFile(`${folder}/pair`, JSON.stringify(secrets), { mode: 0o600 });
+    await writeFile(`${folder}/keyring`, JSON.stringify(createKeyring()), { mode: 0o600 });
+    const variables = dbwriterVariables('local', `file:${folder}/pair`, {
+      ...server().settings('dbwriter'),
+      ENVIRONMENT: 'development',
+      PORT: 0,
+      DRAIN_MS: 0,
+      MAIL_TRANSPORT: 'none',
+      SEALING_KEYRING_SECRET: `file:${folder}/keyring`,
+      MYSQL_REPLICATED: true,
+      [setting]: setting === 'STORAGE_URL' ? node : `${deadNode},${node}`,
+      STORAGE_SECRET: `file:${folder}/pair`,
+      STORAGE_CLUSTERED: true,
+    });
+    const dbwriter = forkService('app/services/dbwriter/main.ts', variables);
+    stack.defer(async () => expect(await stopProcess(dbwriter, 'SIGTERM')).toBe(0));
+    const heartbeat = `http://127.0.0.1:${await reportedPort(dbwriter, 'http')}/__heartbeat__`;
+    await until('a heartbeat', async () => (await fetch(heartbeat)).ok);
+    expect((await storage.admin.usageOf(uid)).size).toBe(1);
+    storage.clock.ms = Date.now();
+    await storage.app.listen({ host: '127.0.0.1', port });
+    await until('the deletion', async () => (await storage.admin.usageOf(uid)).size === 0);
+  },
+);

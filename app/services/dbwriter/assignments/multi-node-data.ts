@@ -1,0 +1,98 @@
+/**
+ * Measures and deletes an account's Sync data on several storage nodes, and revokes its tokens there. Every node is
+ * asked, because a move or a restore may have left data on any of them. A uid is only ever sent to its own node.
+ */
+
+import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
+import { withTimeout } from '../../../platform/bounded-calls.ts';
+import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
+import { type StorageClient, sumUsage } from '../../syncstorage/client.ts';
+import { wrongNodeError } from './cleanup.ts';
+import {
+  type AccountUsers,
+  type ConnectToStorage,
+  callNode,
+  deleteOnNode,
+  findAccountUsers,
+  findOwnUsers,
+  measureOnNode,
+  type SyncData,
+} from './sync-data.ts';
+
+/** How long a command waits for a node that can only have abandoned data. Its own caller times out after 1,700 ms. */
+const OTHER_NODE_WAIT_MS = 500;
+
+export interface NodeConnection {
+  /** The node's URL, as it is registered. */
+  readonly node: string;
+  readonly storage: ConnectToStorage;
+}
+
+export interface MultiNodeOptions {
+  readonly reader: Pick<AssignmentStore, 'findUser' | 'nodesOf'>;
+  /** The host in the `UID@HOST` address by which services identify an account. */
+  readonly accountsHost: string;
+}
+
+/** Resolves to undefined or false if the node denies that the users are its own. */
+type NodeCall<Value> = (client: StorageClient, users: AccountUsers) => Promise<Value | undefined>;
+
+/** `measure` and `delete` fail only if one of the account's own nodes does. The purge deletes what others have missed. */
+export function createMultiNodeData(nodes: readonly NodeConnection[], options: MultiNodeOptions): SyncData {
+  /** @returns the responses, or undefined without any call if a current user is on an external node */
+  const callNodes = async <Value>(uid: string, call: NodeCall<Value>, failedNodes?: Set<ConnectToStorage>) => {
+    const [allUsers, records] = await Promise.all([
+      findAccountUsers(uid, options),
+      options.reader.nodesOf(SYNC_SERVICE),
+    ]);
+    if (!allUsers.current.every((user) => nodes.some(({ node }) => node === user.node))) return undefined;
+    const responses = nodes.map(async ({ node, storage }) => {
+      const users = usersOn(node, allUsers);
+      const isUp = records.some((record) => record.node === node && !record.down);
+      if (!isUp && users.current.length === 0) return undefined;
+      const confirmedCall = async (client: StorageClient) => {
+        const value = await call(client, users);
+        if (!value) throw wrongNodeError(node);
+        return value;
+      };
+      const response = callNode(storage, confirmedCall, failedNodes);
+      const isOwnNode = users.current.length > 0 || users.unassigned.length > 0;
+      return isOwnNode ? response : withTimeout(response, OTHER_NODE_WAIT_MS).catch(() => undefined);
+    });
+    return Promise.all(responses);
+  };
+  const revocations = nodes.map((node) => createNodeRevocation(node, options));
+  return {
+    measure: async (uid, failedNodes) => {
+      const usages = await callNodes(uid, measureOnNode, failedNodes);
+      return usages && sumUsage(usages.map((usage) => Object.entries(usage ?? {})));
+    },
+    delete: async (uid) => (await callNodes(uid, deleteOnNode)) !== undefined,
+    revokeTokens: async (uid, generation) => {
+      await Promise.all(revocations.map((revokeTokens) => revokeTokens(uid, generation)));
+    },
+  };
+}
+
+/** Revokes tokens on one node. It includes former uids, because the user may have moved while the node was down. */
+export function createNodeRevocation(
+  { node, storage }: NodeConnection,
+  options: MultiNodeOptions,
+): SyncData['revokeTokens'] {
+  return async (uid, generation) => {
+    const users = usersOn(node, await findAccountUsers(uid, options));
+    await callNode(storage, async (client) => {
+      const { current, former } = await findOwnUsers(client, users);
+      for (const user of [...current, ...former])
+        if (!(await client.revokeTokens([user], generation))) throw wrongNodeError(node);
+    });
+  };
+}
+
+function usersOn(node: string, { owners, current, unassigned }: AccountUsers): AccountUsers {
+  return {
+    owners,
+    current: current.filter((user) => user.node === node),
+    unassigned: unassigned.filter((user) => user.node === node),
+  };
+}
