@@ -110,6 +110,7 @@ async function readDelegation(moto: Moto, Id: string): Promise<DnsRecord> {
     values: asArray(asObject(delegation)['NameServers']).map(String),
     alias: undefined,
     region: undefined,
+    failover: undefined,
     healthCheckId: undefined,
   };
 }
