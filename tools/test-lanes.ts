@@ -53,7 +53,7 @@ export const NOT_QUICK = {
     'test/app/box/backups/scheduler.test.ts',
     'test/app/cli/backup/choosing.test.ts',
     'test/app/platform/main-port.test.ts',
-    'test/app/services/dbwriter/restores.test.ts',
+    'test/app/services/dbwriter/{restores,two-nodes}.test.ts',
     'test/app/services/webhead/fuzz.test.ts',
     'test/app/storage/credentials.test.ts',
     // These synthesize or compare many versions of an environment.

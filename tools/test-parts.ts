@@ -85,7 +85,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/app/cli/log-search/**',
       'test/app/host/log-agent/**',
       'test/app/platform/{log-floods,process-cluster}.system.test.ts',
-      'test/app/services/syncstorage/firefox.system.test.ts',
+      'test/app/services/syncstorage/{failover,firefox}.system.test.ts',
       'test/cli/{account-setup,backups,cassandra,destroy,images,init,prune}/**',
       'test/cli/deploy/{account-picture,box,failed-creation,refusals}.system.test.ts',
       'test/cli/doctor/{account,images,names,sync}.system.test.ts',
