@@ -7,7 +7,7 @@ import { explain } from '../../app/platform/explain.ts';
 import { tryParseJson } from '../../app/platform/json-depth.ts';
 import type { NodeWriter, OperatorWriter } from '../../app/storage/commands/table.ts';
 import { accountsUrl, regionalName, tokensUrl } from '../../lib/names.ts';
-import { syncOf } from '../../regions/derived.ts';
+import { syncNodesOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { runOnBox } from '../remote/box.ts';
 import { reachDbwriters } from '../remote/dbwriters.ts';
@@ -26,8 +26,10 @@ const LOCAL_NETWORK_ERROR =
 export interface SmokeTarget {
   readonly accountsUrl: string;
   readonly tokensUrl: string;
-  /** The environment's own storage node, if it has one. */
+  /** The storage node to test: the region's own, or else the environment's only one. */
   readonly storageUrl: string | undefined;
+  /** The other region's node, if there are two. */
+  readonly otherStorageUrl?: string | undefined;
   /** The address of the test account. */
   readonly email: string;
   readonly fetch: typeof globalThis.fetch;
@@ -42,10 +44,13 @@ export async function withTarget<Result>(
 ): Promise<Result> {
   await using cleanup = new AsyncDisposableStack();
   const dispatcher = cleanup.adopt(regionalDispatcher(environment, region), (agent) => agent.destroy());
+  const nodes = syncNodesOf(environment);
+  const own = nodes.find((node) => node.region.name === region) ?? nodes[0];
   return await use({
     accountsUrl: accountsUrl(environment),
     tokensUrl: tokensUrl(environment),
-    storageUrl: 'oneMachine' in environment.shape ? tokensUrl(environment) : syncOf(environment)?.nodeUrl,
+    storageUrl: 'oneMachine' in environment.shape ? tokensUrl(environment) : own?.nodeUrl,
+    otherStorageUrl: nodes.find((node) => node !== own)?.nodeUrl,
     // The SES mailbox simulator never bounces this address. It is fixed, so a run replaces what a killed run left.
     email: `success+picl-idp-${accountName}@simulator.amazonses.com`,
     fetch: checkedFetch(dispatcher),
@@ -57,7 +62,7 @@ export async function withTarget<Result>(
 export function regionalDispatcher(environment: Environment, regionName: string): Dispatcher {
   const { shape, regions, accountsName, tokensName } = environment;
   const region = 'oneMachine' in shape ? undefined : regions.find(({ name }) => name === regionName);
-  // The storage node has only one name, from whichever region it is used.
+  // A storage node has only one name, from whichever region it is used.
   const hostOf = (name: string) =>
     region && [accountsName, tokensName].includes(name) ? regionalName(name, region) : name;
   const connect = buildConnector({ timeout: REQUEST_TIMEOUT_MS });

@@ -111,12 +111,14 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
     return token;
   });
   if (recordPayload === undefined) return checks;
+// The record is on the node of the region that created the account.
+const home = { ...target, storageUrl: new URL(syncEndpoint).origin, otherStorageUrl: undefined };
   await check("existing user's record", async () => {
-    const record = await connectToStorage(target, syncToken())('GET', RECORD_PATH);
+    const record = await connectToStorage(home, syncToken())('GET', RECORD_PATH);
     if (Object(record).payload !== recordPayload)
       throw new Error(`GET ${RECORD_PATH} returned 200, but not the record that was stored`);
   });
-  await check("existing user's upload", () => checkSyncUploads(target, syncToken()));
+  await check("existing user's upload", () => checkSyncUploads(home, syncToken()));
   return checks;
 }
 

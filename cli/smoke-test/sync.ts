@@ -28,7 +28,7 @@ interface SyncCredentials {
   readonly keyId: string;
 }
 
-/** Gets a new account's first token, for the environment's own node if that accepts users. */
+/** Gets a new account's first token, for the target's node if that accepts users. */
 export async function checkSyncToken(
   target: SmokeTarget,
   uid: string,
@@ -46,7 +46,14 @@ export async function checkSyncToken(
     email: `${uid}@${new URL(target.accountsUrl).host}`,
     node: own.node,
   });
-  return requestToken(target, credentials);
+  // The region's replica may not have the new assignment yet.
+  for (let attempt = 1; ; attempt += 1) {
+    const pinned = await requestToken(target, credentials);
+    if (pinned.api_endpoint.startsWith(`${own.node}/`)) return pinned;
+    if (attempt >= SYNC_TOKEN_ATTEMPTS)
+      throw new Error(`the account was pinned to ${own.node}, but its token is for ${pinned.api_endpoint}`);
+    await sleep(SYNC_TOKEN_RETRY_MS);
+  }
 }
 
 export async function requestToken(target: SmokeTarget, { accessToken, keyId }: SyncCredentials): Promise<SyncToken> {
@@ -95,8 +102,10 @@ function newRecord(): { readonly id: string; readonly payload: string; readonly 
 }
 
 /** @returns a function that sends a request for a path below the user's endpoint, and parses the response. */
-export function connectToStorage({ storageUrl, fetch }: SmokeTarget, token: SyncToken) {
+export function connectToStorage({ storageUrl, otherStorageUrl, fetch }: SmokeTarget, token: SyncToken) {
   const { origin } = new URL(token.api_endpoint);
+  if (origin === otherStorageUrl)
+    throw new CheckError('skipped', `${storageUrl} is closed, down, full or not registered`);
   // An external node's outage must not roll back a release.
   if (origin !== storageUrl) throw new CheckError('skipped', `the account was assigned to the external node ${origin}`);
   return async (method: string, path: string, content?: object): Promise<unknown> => {

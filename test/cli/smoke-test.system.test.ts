@@ -240,6 +240,21 @@ test('storage is skipped on an external node', async () => {
   ]);
 });
 
+test.each([
+  ['--closed', 'https://127.0.0.1:3'],
+  ['--down', 'https://127.0.0.1:4'],
+])("a region's node that is %s is skipped, and stays as it is", async (state, storageUrl) => {
+  const data = ['--data', aws.dataFolder];
+  await piclIdp(['nodes', 'add', storageUrl, '--capacity', '10', ...data]);
+  await piclIdp(['nodes', 'update', storageUrl, state, ...data]);
+  const result = await withBox((target) => runSmokeChecks({ ...target, storageUrl, otherStorageUrl: url }));
+  const { nodes } = await withBox(({ operator }) => operator.listNodes({ service: SYNC_SERVICE }));
+  await piclIdp(['nodes', 'remove', storageUrl, ...data]);
+  const skipped = { verdict: 'skipped', detail: `${storageUrl} is closed, down, full or not registered` };
+  expect(notPassed(result)).toMatchObject([skipped, skipped]);
+  expect(nodes.find(({ node }) => node === storageUrl)).toMatchObject({ [state.slice(2)]: true, load: 0 });
+});
+
 test('a run replaces a leftover account, and deletes its own even if the API cannot', async () => {
   faults = { '/v1/account/destroy': [500, ''] };
   await run({ operatorDelete: () => Promise.reject(new Error('killed')) });
@@ -287,6 +302,14 @@ describe('an existing user', () => {
     const user = await create();
     faults = { [route]: [404, ''] };
     expect(await problemsOf(user)).toMatchObject([{ name: `existing user's ${name}`, verdict: 'failed' }]);
+  });
+
+  test("is checked on its own node from the other node's region", async () => {
+    const user = await create();
+    const urls = { storageUrl: 'https://127.0.0.1:1', otherStorageUrl: url };
+    expect(notPassed({ checks: await withBox((target) => checkExistingUser({ ...target, ...urls }, user)) })).toEqual(
+      [],
+    );
   });
 
   test('is not blocked by four releases in a row that reject the password', async () => {
@@ -350,6 +373,8 @@ test("an account that is assigned to an external node is moved to the environmen
     const pinUser = jest.fn(writer.pinUser);
     expect(notPassed(await run({ pinUser }))).toEqual([]);
     expect(pinUser).toHaveBeenCalled();
+    const [unmoved] = notPassed(await run({ pinUser: (input) => writer.pinUser({ ...input, node: external }) }));
+    expect(unmoved).toMatchObject({ verdict: 'failed', detail: expect.stringContaining(`was pinned to ${url}`) });
     await writer.removeNode({ service: SYNC_SERVICE, node: external });
   });
 });
