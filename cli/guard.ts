@@ -6,9 +6,10 @@
 import { Command } from 'commander';
 import { ACCEPTED_FILE } from './guard/accepted.ts';
 import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } from './guard/base.ts';
-import { compareWithCommit, compareWithSnapshots } from './guard/compare.ts';
+import { compareWithCommit, compareWithSnapshots, withReleaseRefusals } from './guard/compare.ts';
 import { reportLines } from './guard/report.ts';
 import { flaggedNames, isPassing, judge } from './guard/verdict.ts';
+import { releasesAt, releasesInWorkingTree, twoNodeSupportOf } from './plan/releases.ts';
 import { isEntryPoint } from './project/entry-point.ts';
 import { SynthesisFailed } from './project/report-errors.ts';
 
@@ -55,7 +56,10 @@ function guard({ base: baseRef, accept, json }: Options): number {
   const earlier = earlierBases.map((base) =>
     compareWithSnapshots({ base, snapshots: readBaseSnapshots(base, folder) }, after, folder),
   );
-  const compared = [newest, ...earlier];
+  const compared = [newest, ...earlier].map(({ base, comparison }) => {
+    const support = twoNodeSupportOf({ before: releasesAt(base, folder), after: releasesInWorkingTree(folder) });
+    return { base, comparison: withReleaseRefusals(comparison, support) };
+  });
   const flaggedResources = new Set(compared.flatMap(({ comparison }) => flaggedNames(comparison)));
   const unmatchedAccepts = accept.filter((resource) => !flaggedResources.has(resource));
   if (unmatchedAccepts.length > 0) {
@@ -68,7 +72,7 @@ function guard({ base: baseRef, accept, json }: Options): number {
     console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which the guard does not reject`);
   const failing = compared.find(({ comparison }) => !isPassing(judge(comparison, accept)));
   if (failing === undefined && baseRef === undefined) requireUpToDate(folder);
-  const { base, comparison } = failing ?? newest;
+  const { base, comparison } = failing ?? compared[0] ?? newest;
   if (base !== newest.base)
     console.error(
       `guard: ${base.slice(0, 12)} may still be deployed, since later commits are not on origin/main. If it is not, pass the deployed commit with --base.`,

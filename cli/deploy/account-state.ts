@@ -71,12 +71,16 @@ export interface ObservedSchema {
 export async function observeSchema(
   { environment, services, reporter }: Context,
   recorded: SchemaState,
+  region?: string,
 ): Promise<ObservedSchema> {
   if (recorded.store === 'sqlite') return { schema: recorded, isReachable: false };
   try {
-    return { schema: await services.readSchema(environment, recorded.store), isReachable: true };
+    return { schema: await services.readSchema(environment, recorded.store, region), isReachable: true };
   } catch (error) {
-    reporter.log(`cannot read the ${recorded.store} schema, so the last known state applies: ${explain(error)}`);
+    const where = region === undefined ? '' : ` in ${region}`;
+    reporter.log(
+      `cannot read the ${recorded.store} schema${where}, so the last known state applies: ${explain(error)}`,
+    );
     return { schema: recorded, isReachable: false };
   }
 }

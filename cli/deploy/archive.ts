@@ -77,7 +77,9 @@ export function archiveOfDeployed(
   // The CDK CLI has changed the settings since, from sources that were not recorded.
   const known = knownReleases.find((archive) => archive && haveSameImages(archive.stacks, stacks));
   if (known !== undefined) return { ...known, stacks, hasUncommittedChanges: undefined };
-  const versions = schemasInUse.map(({ store, required }) => {
+  // Of two storage nodes, the one that requires more comes last, and so decides.
+  const ascending = schemasInUse.toSorted((left, right) => left.required - right.required);
+  const versions = ascending.map(({ store, required }) => {
     const inferred = inferSchemaVersion(stacks, store);
     return [store, Math.max(required, inferred)];
   });

@@ -38,8 +38,10 @@ export interface Services extends Pick<CheckContext, 'resolveNs' | 'resolveCaa'>
   requireTunnels(): void;
   /** Runs a `picl-idp` command that opens a tunnel. */
   runCli(cliArguments: readonly string[], log: (line: string) => void): Promise<void>;
-  /** @throws Error if the store is unreachable or not initialized. */
-  readSchema(environment: Environment, store: RemoteStore): Promise<SchemaState>;
+  /** @param region selects a storage node. @throws Error if the store is unreachable or not initialized. */
+  readSchema(environment: Environment, store: RemoteStore, region?: string): Promise<SchemaState>;
+  /** Asks the dbwriters for the URLs of the storage nodes. */
+  listRegisteredNodes(environment: Environment): Promise<readonly string[]>;
   runSmokeTest(environment: Environment, region: string): Promise<SmokeResult>;
   readonly existingUser: ExistingUserService;
 }

@@ -15,6 +15,7 @@ import { reportUnchanged } from './health.ts';
 import { findObjections, findTimingObjections, rollbackObstacles } from './objections.ts';
 import { checkAccount, findManualTasks } from './prerequisites.ts';
 import { planAndRollBack } from './rollback.ts';
+import { nodesUnknownTo } from './rollback-plan.ts';
 import { followUpNotes, rollOut } from './rollout.ts';
 import { readSources, type Sources, uncommittedBakeFiles, writeSnapshots } from './sources.ts';
 import { deployStacks, ignoredTagWarnings, makeDeployable } from './stack-operations.ts';
@@ -101,6 +102,8 @@ function planWarnings({ options }: Context, survey: Survey, accountWarnings: rea
     : findInterruptions(planInput, { hasNewImages: planInput.buildsImages });
   // Without the option, an irreversible release is refused instead.
   const warnsOfIrreversibility = options.allowIrreversible && rollbackObstacles(survey).length > 0;
+  const addsSecondNode =
+    survey.rollbackTarget !== undefined && nodesUnknownTo(survey.rollbackTarget, planInput.after).length > 0;
   const busyStacks = deployed.filter(({ status }) => isInProgress(status));
   return [
     ...survey.warnings,
@@ -111,6 +114,7 @@ function planWarnings({ options }: Context, survey: Survey, accountWarnings: rea
     ...interruptions.map(({ what, effect }) => `${what} ${effect}`),
     ...updatedSecrets(planInput).map(({ what }) => what),
     ...(warnsOfIrreversibility ? ['This release cannot be rolled back.'] : []),
+    ...(addsSecondNode ? ['Once a new storage node is registered, this deploy cannot be rolled back.'] : []),
     ...failed.map(({ name, status }) => `${name} is ${status}, so it is deleted first, unless it may hold data.`),
     ...busyStacks.map(({ name, status }) => `${name} is ${status}.`),
   ];

@@ -27,6 +27,7 @@ import { createReporter } from './report.ts';
 import { planAndRollBack } from './rollback.ts';
 import { readSchema } from './schema.ts';
 import { uncommittedBakeFiles } from './sources.ts';
+import { listRegisteredNodes } from './sync-state.ts';
 
 const RESUME_HINT = 'Stack operations go on in AWS unchecked, so run this again to finish';
 const EXPIRED_CREDENTIALS = /ExpiredToken|token\b.* expired|session has expired/i;
@@ -42,6 +43,7 @@ const SERVICES: Services = {
   resolveNs,
   runCli,
   readSchema,
+  listRegisteredNodes,
   runSmokeTest,
   existingUser,
 };

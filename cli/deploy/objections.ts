@@ -13,6 +13,7 @@ import { haveSameImages, isReplacingRelease } from './record.ts';
 import { planRollback } from './rollback-plan.ts';
 import { afterMigrations, SCHEMA_OF_SOURCES } from './schema.ts';
 import type { Survey } from './survey.ts';
+import { schemasOf } from './sync-state.ts';
 
 export const NIGHTLY_DELETION_CHECK = 'nightly-deletion';
 
@@ -57,9 +58,11 @@ export function findTimingObjections(
 }
 
 /** Why the release could not be rolled back once it is deployed. */
-export function rollbackObstacles({ rollbackTarget, sources, schema, syncSchema }: Survey): readonly string[] {
+export function rollbackObstacles({ rollbackTarget, sources, schema, syncNodes }: Survey): readonly string[] {
   if (rollbackTarget === undefined) return [];
-  return planRollback(sources.stacks, rollbackTarget, afterMigrations(schema), afterMigrations(syncSchema)).obstacles;
+  // A new node is registered only after the last check that can cause a rollback.
+  const sync = { schemas: schemasOf(syncNodes).map(afterMigrations), registered: [] };
+  return planRollback(sources.stacks, rollbackTarget, afterMigrations(schema), sync).obstacles;
 }
 
 function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions): string | undefined {
@@ -77,8 +80,8 @@ function apiRuleObjection({ sources, deployed }: Survey, { skipCheck = [] }: Dep
   return explainViolations([...sources.stacks, ...sources.pipelineStacks], { skipped: skipCheck, deployed });
 }
 
-function schemaObjection({ schema, syncSchema, deployed, sources }: Survey): string | undefined {
-  const tooNew = [schema, syncSchema].find((state) => state.required > SCHEMA_OF_SOURCES[state.store]);
+function schemaObjection({ schema, syncNodes, deployed, sources }: Survey): string | undefined {
+  const tooNew = [schema, ...schemasOf(syncNodes)].find((state) => state.required > SCHEMA_OF_SOURCES[state.store]);
   if (tooNew === undefined || haveSameImages(deployed, sources.stacks)) return undefined;
   const { store, required } = tooNew;
   return `the ${store} schema needs a release with version ${required}, and these sources have ${SCHEMA_OF_SOURCES[store]}. Deploy newer sources`;

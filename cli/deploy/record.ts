@@ -23,8 +23,20 @@ import type { SourceVersion } from './source-version.ts';
 export interface Archive extends SourceVersion {
   /** The newest migrations that the release is known to have. */
   readonly schema: Partial<SchemaVersions>;
+  /** Whether the release is known to support two storage nodes. */
+  readonly supportsTwoNodes?: boolean | undefined;
   readonly stacks: readonly AssembledStack[];
 }
+
+export interface SyncNodeState {
+  /** The last known schema, for when the node's database is unreachable. */
+  readonly schema: SchemaState;
+  /** `pending`: a deploy creates the node, and has not started `sync init`. `done`: that command has finished. */
+  readonly registration: 'pending' | 'unknown' | 'done';
+}
+
+/** By node URL. */
+export type SyncNodeStates = Readonly<Record<string, SyncNodeState>>;
 
 /** A deploy that has started and not finished. */
 export interface Rollout {
@@ -64,10 +76,12 @@ export interface DeployRecord {
   readonly rejected?: { readonly release: string; readonly cause: string } | undefined;
   /** The last known schema, for when the store is unreachable. */
   readonly schema?: SchemaState | undefined;
-  /** The same for the Sync database. */
+  /** The same for the database of a single storage node. */
   readonly syncSchema?: SchemaState | undefined;
-  /** The URL of the storage node for which `sync init` has finished. */
+  /** The URL of that node, once `sync init` has finished. */
   readonly syncNode?: string | undefined;
+  /** With two storage nodes, this replaces `syncSchema` and `syncNode`. */
+  readonly syncNodes?: SyncNodeStates | undefined;
   /** What `logs init` applied last. */
   readonly logSetup?: { readonly hash: string; readonly settings: OperatorSettings } | undefined;
   /** The text of `regions/accepted-changes.txt` at the last deploy. Only lines added since then accept a change. */
@@ -80,6 +94,8 @@ export interface RecordStore {
 }
 
 const FORMAT = 1;
+/** Releases that know only one storage node reject this format, so their own `deploy` cannot deploy or roll back. */
+const TWO_NODE_FORMAT = 2;
 /**
  * The dot protects the records from `cdk gc`. That command keeps an object only if a deployed template contains the
  * object's key up to the first dot, and this app's templates contain `picl-idp`.
@@ -153,7 +169,8 @@ export async function openRecord(context: Context, deployed: readonly DeployedSt
   const stored = await withClient(new S3({ region }), async (s3): Promise<DeployRecord> => {
     const { Body } = await s3.getObject(object, timeoutOptions());
     const { format, ...record } = JSON.parse(gunzipSync((await Body?.transformToByteArray()) ?? '').toString());
-    if (format !== FORMAT) throw new Error(`format: got ${format}, allowed: ${FORMAT}. Deploy from newer sources`);
+    if (format !== FORMAT && format !== TWO_NODE_FORMAT)
+      throw new Error(`format: got ${format}, allowed: ${FORMAT}, ${TWO_NODE_FORMAT}. Deploy from newer sources`);
     return record;
   }).catch((error: unknown): DeployRecord => {
     if (isAwsError(error, 'NoSuchKey', 'NoSuchBucket')) return {};
@@ -166,7 +183,9 @@ export async function openRecord(context: Context, deployed: readonly DeployedSt
     },
     update: async (changes) => {
       await context.assertLockHeld();
-      const Body = gzipSync(JSON.stringify({ format: FORMAT, ...value, ...changes }));
+      const updated = { ...value, ...changes };
+      const format = updated.syncNodes === undefined ? FORMAT : TWO_NODE_FORMAT;
+      const Body = gzipSync(JSON.stringify({ format, ...updated }));
       await withClient(new S3({ region }), (s3) => s3.putObject({ ...object, Body }, timeoutOptions())).catch(
         (error: unknown) => {
           if (!isAwsError(error, 'NoSuchBucket')) throw wrapAwsError(`cannot write the deploy record ${url}`, error);
@@ -175,7 +194,7 @@ export async function openRecord(context: Context, deployed: readonly DeployedSt
           );
         },
       );
-      value = { ...value, ...changes };
+      value = updated;
     },
   };
 }

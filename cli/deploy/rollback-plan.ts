@@ -7,11 +7,12 @@ import { asSnapshot } from '../guard/snapshot.ts';
 import { readReferences } from '../guard/stack-references.ts';
 import { dataLostWith } from '../guard/stateful.ts';
 import { storeChange } from '../guard/store-change.ts';
+import { supportsTwoNodes } from '../guard/sync-node.ts';
 import { judge } from '../guard/verdict.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { providedBy } from '../plan/stack-order.ts';
 import { type AssembledStack, type Resource, resourcesOf, type Template } from '../topology/assembly.ts';
-import { syncNodeIn } from '../topology/stores.ts';
+import { hasSyncNode, isKnownToDbwriters, syncNodesIn } from '../topology/stores.ts';
 import { RELEASE_LAYERS } from './archive.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';
 import { withAcceptedReferences } from './older-templates.ts';
@@ -24,6 +25,13 @@ const SAFEGUARD_TYPES = ['AWS::CloudTrail::Trail', 'AWS::S3::BucketPolicy'];
 const TOPIC_POLICY = 'AWS::SNS::TopicPolicy';
 
 type ResourceEntry = readonly [id: string, resource: Resource];
+
+export interface SyncFacts {
+  /** The schemas of the storage nodes that the restored release must support. */
+  readonly schemas: readonly SchemaState[];
+  /** The URLs of the nodes that are, or may be, registered. */
+  readonly registered: readonly string[];
+}
 
 export interface RollbackPlan {
   /** The stacks to deploy, one after the other. */
@@ -40,7 +48,7 @@ export function planRollback(
   deployed: readonly AssembledStack[],
   target: Archive,
   schema: SchemaState,
-  syncSchema: SchemaState,
+  sync: SyncFacts,
 ): RollbackPlan {
   const differing = deployed.flatMap((stack) => {
     const template = target.stacks.find(({ name }) => name === stack.name)?.template ?? stack.template;
@@ -57,11 +65,7 @@ export function planRollback(
   const { stacks, obstacles } = plan.obstacles.length === 0 ? plan : planStacks(deployed, [...release, ...monitoring]);
   return {
     stacks,
-    obstacles: [
-      ...dataObstacles(deployed, target, schema),
-      ...syncObstacles(deployed, target, syncSchema),
-      ...obstacles,
-    ],
+    obstacles: [...dataObstacles(deployed, target, schema), ...syncObstacles(deployed, target, sync), ...obstacles],
   };
 }
 
@@ -135,12 +139,27 @@ function dataObstacles(deployed: readonly AssembledStack[], target: Archive, sch
   return [...obstacles, ...schemaObstacles(target.schema[schema.store] ?? 0, schema)];
 }
 
-function syncObstacles(deployed: readonly AssembledStack[], target: Archive, schema: SchemaState): readonly string[] {
-  const node = syncNodeIn(target.stacks);
-  if (node === undefined) return [];
-  if (node !== syncNodeIn(deployed)) return [`the storage node ${node} no longer exists`];
+function syncObstacles(deployed: readonly AssembledStack[], target: Archive, sync: SyncFacts): readonly string[] {
+  const targetNodes = syncNodesIn(target.stacks);
+  const gone = targetNodes.filter(({ url }) => !hasSyncNode(deployed, url));
+  if (gone.length > 0) return gone.map(({ url }) => `the storage node ${url} no longer exists`);
+  if (syncNodesIn(deployed).length > 1 && !supportsTwoNodes(target.stacks, () => target.supportsTwoNodes === true))
+    return ['the previous release is not known to support two storage nodes'];
+  const abandoned = nodesUnknownTo(target, deployed).filter((url) => sync.registered.includes(url));
+  if (abandoned.length > 0)
+    return abandoned.map(
+      (url) => `the storage node ${url} may have users, and the restored dbwriters would not know it`,
+    );
+  if (targetNodes.length === 0) return [];
   // Every release with storage instances has the first migration.
-  return schemaObstacles(Math.max(1, target.schema.sync ?? 0), schema);
+  const supported = Math.max(1, target.schema.sync ?? 0);
+  return [...new Set(sync.schemas.flatMap((schema) => schemaObstacles(supported, schema)))];
+}
+
+/** If the stacks have two storage nodes, returns the URLs of those that the target's dbwriters do not know. */
+export function nodesUnknownTo(target: Archive, stacks: readonly AssembledStack[]): readonly string[] {
+  const urls = syncNodesIn(stacks).map(({ url }) => url);
+  return urls.length > 1 ? urls.filter((url) => !isKnownToDbwriters(target.stacks, url)) : [];
 }
 
 function schemaObstacles(supported: number, { store, required }: SchemaState): readonly string[] {

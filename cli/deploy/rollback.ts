@@ -15,7 +15,7 @@ import { stackMinutes } from '../plan/stack-queue.ts';
 import { findInterruptions } from '../review/interruptions.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { AMI_PARAMETER_PREFIX } from '../topology/instance-groups.ts';
-import { syncNodeIn } from '../topology/stores.ts';
+import { hasSyncNode, syncNodesIn } from '../topology/stores.ts';
 import {
   type AccountState,
   type ObservedSchema,
@@ -40,7 +40,7 @@ import {
 import { planRollback, type RollbackPlan } from './rollback-plan.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
 import { cancelUpdate, deployStacks, makeDeployable } from './stack-operations.ts';
-import { syncSchemaForRollback } from './sync-state.ts';
+import { readSyncFacts } from './sync-state.ts';
 
 const REQUESTED = 'an operator ran --rollback';
 
@@ -126,7 +126,11 @@ async function recordRollbackStart(
 }
 
 function syncWarnings(deployed: readonly AssembledStack[], rollbackTarget: Archive): readonly string[] {
-  if (syncNodeIn(deployed) === syncNodeIn(rollbackTarget.stacks)) return [];
+  const nodes = syncNodesIn(deployed);
+  const added = nodes.filter(({ url }) => !hasSyncNode(rollbackTarget.stacks, url));
+  if (added.length === 0) return [];
+  if (nodes.length > 1)
+    return added.map(({ url }) => `The stacks of ${url} stay. Do not register it: the next deploy does that.`);
   return [
     'Sync storage stays, with its users and data. Until the next deploy, deleting an account does not delete its Sync data.',
   ];
@@ -196,9 +200,9 @@ async function checkRollback(context: Context, state: AccountState, rollbackTarg
   const { deployed, record } = state;
   const observed = await observeSchema(context, recordedSchema(deployed, record.value));
   const schema = { ...observed.schema, required: requiredSchemaVersion(state, observed) };
-  const syncSchema = await syncSchemaForRollback(context, state, rollbackTarget.stacks);
+  const sync = await readSyncFacts(context, state, rollbackTarget.stacks);
   const restorable = await withRequiredBoundary(context, deployed, rollbackTarget);
-  const { stacks, obstacles } = planRollback(deployed, restorable, schema, syncSchema);
+  const { stacks, obstacles } = planRollback(deployed, restorable, schema, sync);
   return { stacks, obstacles: [...obstacles, ...(await findDeletedImages(stacks))] };
 }
 

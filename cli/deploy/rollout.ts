@@ -7,7 +7,6 @@ import { isServingStack } from '../plan/stack-queue.ts';
 import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
 import { runCli } from '../project/child.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { syncNodeIn } from '../topology/stores.ts';
 import { fingerprintOf } from './archive.ts';
 import { readBaselines } from './baseline.ts';
 import { BadRelease, type Context, listMessage, type Outcome } from './context.ts';
@@ -23,6 +22,7 @@ import { afterMigrations, fullyMigrated } from './schema.ts';
 import { versionOf } from './source-version.ts';
 import { deployStacks, waitForRefreshes } from './stack-operations.ts';
 import type { Survey } from './survey.ts';
+import { recordedSyncNode, recordSyncNode, syncRecordFields } from './sync-state.ts';
 
 const BOOT_RETRY_MS = 15_000;
 const ROLLOUT_ACTIONS = [
@@ -104,7 +104,7 @@ async function runVerifyStep(
 }
 
 async function startRollout(survey: Survey, baseline: Rollout['baseline']): Promise<Rollout> {
-  const { record, sources, planInput, steps, rollbackTarget, deployed, schema, syncSchema } = survey;
+  const { record, sources, planInput, steps, rollbackTarget, deployed, schema, syncNodes } = survey;
   const rollout: Rollout = {
     release: fingerprintOf(sources.stacks),
     sources: versionOf(sources),
@@ -114,9 +114,13 @@ async function startRollout(survey: Survey, baseline: Rollout['baseline']): Prom
     newStores: planInput.newStores,
     notes: [...new Set([...(record.value.rollout?.notes ?? []), ...followUpNotes(steps)])],
   };
-  // The record names the storage node only once `sync init` has finished, so that a rerun knows whether to repeat it.
-  const syncNode = planInput.needsSyncInit ? undefined : syncNodeIn(sources.stacks);
-  await record.update({ rollout, schema, syncSchema, syncNode, rejected: undefined, stackId: dataStackId(deployed) });
+  await record.update({
+    rollout,
+    schema,
+    ...syncRecordFields(syncNodes),
+    rejected: undefined,
+    stackId: dataStackId(deployed),
+  });
   return rollout;
 }
 
@@ -126,7 +130,7 @@ async function finishRollout(
   { record, sources, rollbackTarget }: Survey,
   isHealthy: boolean,
 ): Promise<void> {
-  const { schema, stacks, acceptedChanges } = sources;
+  const { schema, supportsTwoNodes, stacks, acceptedChanges } = sources;
   const { current, previous, stackId } = record.value;
   const release = fingerprintOf(stacks);
   const newestFirst = [rollbackTarget, current, previous];
@@ -135,7 +139,7 @@ async function finishRollout(
   const isHealthyBox = isHealthy && 'oneMachine' in environment.shape;
   await record.update({
     stackId: stackId ?? dataStackId((await findStacks(environment.name, servingRegionsIn(stacks))).stacks),
-    current: { ...versionOf(sources), schema, stacks },
+    current: { ...versionOf(sources), schema, supportsTwoNodes, stacks },
     previous: newestFirst.find((archive) => archive && fingerprintOf(archive.stacks) !== release),
     rollout: isHealthy ? undefined : rolloutWithoutRelease(),
     ...(isHealthyBox ? { schema: fullyMigrated('sqlite') } : {}),
@@ -145,7 +149,7 @@ async function finishRollout(
 
 async function runAction(context: Context, survey: Survey, action: Action): Promise<void> {
   const { options, reporter, services } = context;
-  const { record, sources, schema, syncSchema, planInput } = survey;
+  const { record, sources, schema, planInput } = survey;
   const migrated = afterMigrations(schema);
   const bootTimeoutMs = planInput.isFirstDeploy ? BOOT_TIMEOUT_MS : 0;
   switch (action.kind) {
@@ -164,13 +168,20 @@ async function runAction(context: Context, survey: Survey, action: Action): Prom
       await record.update({ schema: { ...schema, required: migrated.required } });
       await services.runCli(action.cliArguments, reporter.log);
       return record.update({ schema: migrated });
-    case 'sync-migrate':
-      await record.update({ syncSchema: { ...syncSchema, required: afterMigrations(syncSchema).required } });
+    case 'sync-migrate': {
+      const before = recordedSyncNode(record.value, action.node).schema;
+      const after = afterMigrations(before);
+      await recordSyncNode(record, action.node, { schema: { ...before, required: after.required } });
       await services.runCli(action.cliArguments, reporter.log);
-      return record.update({ syncSchema: afterMigrations(syncSchema) });
-    case 'sync-init':
+      return recordSyncNode(record, action.node, { schema: after });
+    }
+    case 'sync-init': {
+      // Even a command that fails may have registered the node.
+      await recordSyncNode(record, action.node, { registration: 'unknown' });
       await retryWhileBooting(context, BOOT_TIMEOUT_MS, action.cliArguments);
-      return record.update({ syncSchema: afterMigrations(syncSchema), syncNode: syncNodeIn(sources.stacks) });
+      const after = afterMigrations(recordedSyncNode(record.value, action.node).schema);
+      return recordSyncNode(record, action.node, { schema: after, registration: 'done' });
+    }
     case 'logs':
       await retryWhileBooting(context, bootTimeoutMs, action.cliArguments);
       return record.update({ logSetup: sources.logSetup });

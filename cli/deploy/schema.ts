@@ -78,11 +78,13 @@ export function fullyMigrated(store: Store): SchemaState {
 }
 
 /** Reads the state through a tunnel. @throws Error if the store is unreachable, or MySQL has no schema. */
-export async function readSchema(environment: Environment, store: RemoteStore): Promise<SchemaState> {
+export async function readSchema(environment: Environment, store: RemoteStore, region?: string): Promise<SchemaState> {
   await using cleanup = new AsyncDisposableStack();
   if (store !== 'cassandra') {
     const writer =
-      store === 'sync' ? reachSyncDatabase(environment, cleanup) : openAurora(environment, cleanup).then(reachWriter);
+      store === 'sync'
+        ? reachSyncDatabase(environment, cleanup, region)
+        : openAurora(environment, cleanup).then(reachWriter);
     const { database } = await logInToWriter(await writer, cleanup);
     const history = sql.table(store === 'sync' ? 'versions' : 'migrations');
     const { rows } = await sql<{ compatible: number }>`select compatible from ${history} order by name`.execute(

@@ -12,6 +12,7 @@ import { retentionPolicy } from '../logs/retention.ts';
 import { savedObjects } from '../logs/saved-objects.ts';
 import { logIndexTemplate } from '../logs/template.ts';
 import { hasPlaceholderAmi } from '../plan/images.ts';
+import { hasTwoNodeSettings, releasesInWorkingTree } from '../plan/releases.ts';
 import { runCli } from '../project/child.ts';
 import { tryGit } from '../project/git.ts';
 import { RECORDED_IMAGES_FILE } from '../project/recorded-images.ts';
@@ -19,7 +20,7 @@ import { API_RULE_NAMES } from '../topology/api-rules.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from '../topology/assembly.ts';
 import { hashOf } from './archive.ts';
 import { type Context, DeployRefused } from './context.ts';
-import type { Archive, DeployRecord } from './record.ts';
+import { type Archive, type DeployRecord, serviceImagesOf } from './record.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
 import { BAKE_FILES, readSourceVersion } from './source-version.ts';
 
@@ -64,6 +65,7 @@ export async function readSources({ environment, options, reporter, workFolder }
     pipelineStacks: allStacks.filter(isPipelineStack),
     ...readSourceVersion('.'),
     schema: SCHEMA_OF_SOURCES,
+    supportsTwoNodes: serviceImagesOf(stacks).map(releasesInWorkingTree('.')).every(hasTwoNodeSettings),
     logSetup: logSetupOf(environment, stacks),
     acceptedChanges: existsSync(ACCEPTED_FILE) ? readFileSync(ACCEPTED_FILE, 'utf8') : '',
   };

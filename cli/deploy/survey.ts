@@ -5,8 +5,9 @@ import { type AccountSetup, readAccountSetup } from '../account-setup/setup.ts';
 import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
 import { openSecretStore } from '../aws/secrets/secret-store.ts';
 import { parseAccepted } from '../guard/accepted.ts';
-import { type Comparison, compareStacks } from '../guard/compare.ts';
+import { type Comparison, compareStacks, withReleaseRefusals } from '../guard/compare.ts';
 import { asSnapshot } from '../guard/snapshot.ts';
+import { supportsTwoNodes } from '../guard/sync-node.ts';
 import { planDeploy } from '../plan/plan.ts';
 import { releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { followUp, type PlanInput, type Step } from '../plan/step.ts';
@@ -17,13 +18,20 @@ import { archiveOfDeployed, haveSameRelease } from './archive.ts';
 import type { Context } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
 import { requireTags } from './environment-stacks.ts';
-import { type Archive, type DeployRecord, haveSameImages, isReplacingRelease } from './record.ts';
+import {
+  type Archive,
+  type DeployRecord,
+  haveSameImages,
+  isReplacingRelease,
+  type SyncNodeStates,
+  serviceImagesOf,
+} from './record.ts';
 import type { SchemaState } from './schema.ts';
 import { type Downgrade, findDowngrade, type SourceVersion } from './source-version.ts';
 import type { Sources } from './sources.ts';
 import { printedCdkOptions } from './stack-operations.ts';
 import { type StoreSurvey, surveyStore } from './store-state.ts';
-import { type SyncSurvey, surveySync } from './sync-state.ts';
+import { type SyncSurvey, schemasOf, surveySync } from './sync-state.ts';
 
 export interface Survey extends AccountState {
   readonly sources: Sources;
@@ -33,7 +41,7 @@ export interface Survey extends AccountState {
   readonly comparison: Comparison;
   /** The schema of the accounts store, before any migration. */
   readonly schema: SchemaState;
-  readonly syncSchema: SchemaState;
+  readonly syncNodes: SyncNodeStates;
   /** The release that a rollback would restore. Undefined unless a running release is being replaced. */
   readonly rollbackTarget: Archive | undefined;
   /** Set if the sources are, or may be, older than the deployed ones. */
@@ -67,7 +75,7 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
     setup,
     comparison,
     schema: store.schema,
-    syncSchema: sync.syncSchema,
+    syncNodes: sync.syncNodes,
     rollbackTarget,
     downgrade,
     planInput,
@@ -123,8 +131,8 @@ async function buildPlanInput(
     needsLogsInit: sources.logSetup?.hash !== appliedLogSetup?.hash,
     newStores: store.newStores,
     migrations: store.migrations,
-    needsSyncInit: sync.needsSyncInit,
-    needsSyncMigration: sync.needsSyncMigration,
+    syncNodesToInit: sync.syncNodesToInit,
+    syncNodesToMigrate: sync.syncNodesToMigrate,
     releases: {
       before: commitOfBuiltImages ? releasesAt(commitOfBuiltImages, '.') : cassandraVersionLookup,
       after: cassandraVersionLookup,
@@ -148,10 +156,14 @@ function findRollbackTarget(
   if (isReplacingRelease(rollout)) return rollout.from;
   const replacesRelease = !store.isFirstDeploy && !haveSameRelease(deployed, sources.stacks);
   if (!replacesRelease) return undefined;
-  const releaseOfSources: Archive = { schema: sources.schema, stacks: sources.stacks };
+  const releaseOfSources: Archive = {
+    schema: sources.schema,
+    supportsTwoNodes: sources.supportsTwoNodes,
+    stacks: sources.stacks,
+  };
   return archiveOfDeployed(deployed, {
     knownReleases: [current, previous, releaseOfSources],
-    schemasInUse: [store.schema, sync.syncSchema],
+    schemasInUse: [store.schema, ...schemasOf(sync.syncNodes)],
   });
 }
 
@@ -178,7 +190,22 @@ async function compareWithDeployed({ deployed, record }: AccountState, sources: 
     operatorSettings: { before: record.value.logSetup?.settings, after: sources.logSetup?.settings ?? {} },
   };
   // The file's `never-deployed` lines are ignored, because the account itself shows what is deployed.
-  return compareStacks(stackSets, { resources, neverDeployed: [] });
+  const comparison = compareStacks(stackSets, { resources, neverDeployed: [] });
+  // The compared templates have masked image names, so the result for the real ones applies to all of them.
+  const isSupported = runsTwoNodeRelease(deployed, record.value, sources);
+  return withReleaseRefusals(comparison, { before: () => isSupported, after: () => sources.supportsTwoNodes === true });
+}
+
+/** An image that neither the record nor the sources name has an unknown release. */
+function runsTwoNodeRelease(
+  deployed: readonly AssembledStack[],
+  { current, previous, rollout }: DeployRecord,
+  sources: Sources,
+): boolean {
+  const images = [current, previous, rollout?.from, sources].flatMap((release) =>
+    release?.supportsTwoNodes ? serviceImagesOf(release.stacks) : [],
+  );
+  return supportsTwoNodes(deployed, (image) => images.includes(image));
 }
 
 /** Returns the resources in the lines that were added to `regions/accepted-changes.txt` since the last deploy. */

@@ -1,50 +1,117 @@
-/** Finds out what an environment's Sync storage needs from a deploy, and which schema its database has. */
+/** Finds out what each storage node needs from a deploy, and keeps its schema and registration in the deploy record. */
 
+import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
+import { explain } from '../../app/platform/explain.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
 import { imagesIn } from '../plan/images.ts';
 import type { PlanInput } from '../plan/step.ts';
-import { keepsSyncNode } from '../plan/sync-steps.ts';
+import { createOperator } from '../smoke-test/access.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { isSyncStack, syncNodeIn } from '../topology/stores.ts';
+import { hasSyncNode, isSyncStack, type SyncNode, syncNodesIn } from '../topology/stores.ts';
 import { type AccountState, observeSchema } from './account-state.ts';
 import type { Context } from './context.ts';
+import type { DeployRecord, RecordStore, SyncNodeState, SyncNodeStates } from './record.ts';
+import type { SyncFacts } from './rollback-plan.ts';
 import { isMigrated, type SchemaState } from './schema.ts';
+
+type Stacks = readonly AssembledStack[];
 
 const UNKNOWN_SCHEMA: SchemaState = { store: 'sync', applied: 0, required: 0 };
 
-export interface SyncSurvey extends Pick<PlanInput, 'needsSyncInit' | 'needsSyncMigration'> {
-  readonly syncSchema: SchemaState;
+export interface SyncSurvey extends Pick<PlanInput, 'syncNodesToInit' | 'syncNodesToMigrate'> {
+  /** The nodes of the sources, before any migration. */
+  readonly syncNodes: SyncNodeStates;
 }
 
 export async function surveySync(
   context: Context,
   { deployed, record }: AccountState,
-  stacks: readonly AssembledStack[],
+  stacks: Stacks,
 ): Promise<SyncSurvey> {
-  const node = syncNodeIn(stacks);
-  if (!keepsSyncNode({ before: deployed, after: stacks }))
-    return { needsSyncInit: node !== undefined, needsSyncMigration: false, syncSchema: UNKNOWN_SCHEMA };
-  const { syncNode, syncSchema: recorded = UNKNOWN_SCHEMA } = record.value;
-  const needsSyncInit = syncNode !== node;
-  const isBehind = recorded.applied > 0 && !isMigrated(recorded);
-  if (!isBehind && storageImageOf(deployed) === storageImageOf(stacks))
-    return { needsSyncInit, needsSyncMigration: false, syncSchema: recorded };
-  const { schema, isReachable } = await observeSchema(context, recorded);
-  // `sync migrate` also applies a release's privileges. It connects through a storage instance, so it must not block the
-  // release that repairs those, unless that release is known to need it.
-  return { needsSyncInit, needsSyncMigration: isReachable || isBehind, syncSchema: schema };
+  const nodes = syncNodesIn(stacks);
+  const syncNodes: Record<string, SyncNodeState> = {};
+  const syncNodesToMigrate: SyncNode[] = [];
+  for (const node of nodes) {
+    if (!hasSyncNode(deployed, node.url)) {
+      syncNodes[node.url] = { schema: UNKNOWN_SCHEMA, registration: 'pending' };
+      continue;
+    }
+    const recorded = recordedSyncNode(record.value, node);
+    syncNodes[node.url] = recorded;
+    const isBehind = recorded.schema.applied > 0 && !isMigrated(recorded.schema);
+    if (!isBehind && storageImageOf(deployed, node) === storageImageOf(stacks, node)) continue;
+    const { schema, isReachable } = await observeSchema(context, recorded.schema, node.region);
+    syncNodes[node.url] = { ...recorded, schema };
+    // `sync migrate` also applies a release's privileges. It connects through a storage instance, so it must not block
+    // the release that repairs those, unless that release is known to need it.
+    if (isReachable || isBehind) syncNodesToMigrate.push(node);
+  }
+  const syncNodesToInit = nodes.filter(({ url }) => syncNodes[url]?.registration !== 'done');
+  return { syncNodes, syncNodesToInit, syncNodesToMigrate };
 }
 
-/** Reads the schema that a rollback to `target` must support. It matters only if the storage image goes back. */
-export async function syncSchemaForRollback(
+export function recordedSyncNode({ syncNodes, syncNode, syncSchema }: DeployRecord, { url }: SyncNode): SyncNodeState {
+  const isOfOtherNode = syncNode !== undefined && syncNode !== url;
+  const schema = syncSchema === undefined || isOfOtherNode ? UNKNOWN_SCHEMA : syncSchema;
+  return syncNodes?.[url] ?? { schema, registration: syncNode === url ? 'done' : 'unknown' };
+}
+
+/** A single node is recorded in the fields that earlier releases read and write. */
+export function syncRecordFields(syncNodes: SyncNodeStates): DeployRecord {
+  const entries = Object.entries(syncNodes);
+  if (entries.length > 1) return { syncNodes, syncNode: undefined, syncSchema: undefined };
+  const [url, state] = entries[0] ?? [];
+  return {
+    syncNodes: undefined,
+    syncNode: state?.registration === 'done' ? url : undefined,
+    syncSchema: state?.schema,
+  };
+}
+
+export function recordSyncNode(record: RecordStore, node: SyncNode, changes: Partial<SyncNodeState>): Promise<void> {
+  const state = { ...recordedSyncNode(record.value, node), ...changes };
+  return record.update(syncRecordFields({ ...record.value.syncNodes, [node.url]: state }));
+}
+
+export function schemasOf(syncNodes: SyncNodeStates): readonly SchemaState[] {
+  return Object.values(syncNodes).map(({ schema }) => schema);
+}
+
+/** Reads what a rollback to `target` must respect. A node's schema matters only if its image goes back. */
+export async function readSyncFacts(
   context: Context,
   { deployed, record }: AccountState,
-  target: readonly AssembledStack[],
-): Promise<SchemaState> {
-  if (!keepsSyncNode({ before: deployed, after: target }) || storageImageOf(deployed) === storageImageOf(target))
-    return UNKNOWN_SCHEMA;
-  return (await observeSchema(context, record.value.syncSchema ?? UNKNOWN_SCHEMA)).schema;
+  target: Stacks,
+): Promise<SyncFacts> {
+  const schemas: SchemaState[] = [];
+  const registered: string[] = [];
+  for (const node of syncNodesIn(deployed)) {
+    const { schema, registration } = recordedSyncNode(record.value, node);
+    if (hasSyncNode(target, node.url) && storageImageOf(deployed, node) !== storageImageOf(target, node))
+      schemas.push((await observeSchema(context, schema, node.region)).schema);
+    if (registration !== 'pending' || (await isRegisteredByHand(context, node))) registered.push(node.url);
+  }
+  return { schemas, registered };
 }
 
-function storageImageOf(stacks: readonly AssembledStack[]): string | undefined {
-  return imagesIn(stacks.filter(isSyncStack))[0];
+/** The release that needs the rollback may have broken the dbwriters, so the record is the fallback. */
+async function isRegisteredByHand({ environment, services, reporter }: Context, { url }: SyncNode): Promise<boolean> {
+  try {
+    return (await services.listRegisteredNodes(environment)).includes(url);
+  } catch (error) {
+    reporter.log(`cannot list the storage nodes, so ${url} counts as not yet registered: ${explain(error)}`);
+    return false;
+  }
+}
+
+export async function listRegisteredNodes(environment: Environment): Promise<readonly string[]> {
+  await using cleanup = new AsyncDisposableStack();
+  const operator = createOperator(environment, primaryRegion(environment).name, cleanup);
+  const { nodes } = await operator.listNodes({ service: SYNC_SERVICE });
+  return nodes.map(({ node }) => node);
+}
+
+function storageImageOf(stacks: Stacks, { region }: SyncNode): string | undefined {
+  return imagesIn(stacks.filter((stack) => isSyncStack(stack) && stack.region === region))[0];
 }

@@ -28,7 +28,7 @@ import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
 import { dataLostWith } from './stateful.ts';
 import { refusedStoreChanges } from './store-change.ts';
-import { findSyncLosses } from './sync-node.ts';
+import { findSyncLosses, refusedSyncChanges, type TwoNodeSupport } from './sync-node.ts';
 
 export interface ComparisonInput extends BeforeAfter {
   /** @default - OpenSearch's retention is read from the log routers' settings */
@@ -104,6 +104,19 @@ export function compareWithSnapshots(
   return { base, snapshots, comparison: compareStacks({ before, after, operatorSettings }, accepted) };
 }
 
+/** Adds the refusals that depend on the releases in the images, which templates do not show. */
+export function withReleaseRefusals(comparison: Comparison, support: TwoNodeSupport): Comparison {
+  const environments = [...new Set(comparison.before.map(environmentOf))];
+  const refusals = environments
+    .flatMap((name) => refusedSyncChanges(filterByEnvironment(comparison, name), support))
+    .map((refusal) => markIfAccepted(refusal, comparison.accepted));
+  return { ...comparison, refusals: [...comparison.refusals, ...refusals] };
+}
+
+function markIfAccepted(refusal: Refusal, { resources }: AcceptedChanges): Refusal {
+  return resources.includes(refusal.resource) ? { ...refusal, isAccepted: true } : refusal;
+}
+
 export function compareStacks(
   { before, after, operatorSettings }: ComparisonInput,
   accepted: AcceptedChanges = NOTHING_ACCEPTED,
@@ -123,9 +136,7 @@ export function compareStacks(
   const refusals = [
     ...abandoned.flatMap((stack) => accountMoveRefusals(stack, accountByEnvironment.get(environmentOf(stack)) ?? '')),
     ...(stacks.length === 0 ? [] : findRefusals(stackSets, changes)),
-  ].map(
-    (refusal): Refusal => (accepted.resources.includes(refusal.resource) ? { ...refusal, isAccepted: true } : refusal),
-  );
+  ].map((refusal) => markIfAccepted(refusal, accepted));
   return { ...stackSets, changes, refusals, abandoned, accepted };
 }
 

@@ -104,7 +104,7 @@ function releaseSteps(input: PlanInput, queue: StackQueue): readonly Step[] {
 
 /** A new node gets users only once the release has passed in all regions, and every dbwriter can delete data on it. */
 function newSyncNodeSteps(input: PlanInput): readonly Step[] {
-  if (!input.needsSyncInit) return [];
+  if (input.syncNodesToInit.length === 0) return [];
   const checks = servingRegionsIn(input.after).map(
     (region): Step => ({
       title: `smoke-test ${region} with Sync storage`,

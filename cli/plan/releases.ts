@@ -14,6 +14,7 @@ import { isPlaceholderImage } from '../../regions/baked-images.ts';
 import { RELEASES_FOLDER, releaseIn } from '../../regions/releases.ts';
 import type { RecordedImages, RecordedRelease } from '../../regions/schema.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
+import type { TwoNodeSupport } from '../guard/sync-node.ts';
 import { tryGit } from '../project/git.ts';
 import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../project/recorded-images.ts';
 import { releaseSnapshotAt } from '../project/release-snapshot.ts';
@@ -117,6 +118,17 @@ function withMigrations(release: KnownRelease | undefined, commit: string | unde
   const files = tryGit(folder, 'ls-tree', '--name-only', `${commit}:${MIGRATIONS_FOLDER}`);
   const migrations = files?.split('\n').flatMap((file) => /^(\d{4}-.+)\.ts$/.exec(file)?.[1] ?? []);
   return { ...release, ...(migrations === undefined ? {} : { migrations }) };
+}
+
+export function hasTwoNodeSettings({ settings = {} }: KnownRelease): boolean {
+  return (
+    settings['dbwriter']?.['DBWRITER_STORAGE_URLS'] !== undefined &&
+    settings['syncstorage']?.['SYNCSTORAGE_OTHER_NODE_URL'] !== undefined
+  );
+}
+
+export function twoNodeSupportOf({ before, after }: ReleasesBeforeAfter): TwoNodeSupport {
+  return { before: (image) => hasTwoNodeSettings(before(image)), after: (image) => hasTwoNodeSettings(after(image)) };
 }
 
 /** Lists the migrations that an environment's services newly require. Returns none for a first deploy. */

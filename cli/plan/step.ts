@@ -6,6 +6,7 @@ import type { StoreKind } from '../../regions/schema.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
 import type { Refusal } from '../guard/refusal.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
+import type { SyncNode } from '../topology/stores.ts';
 import type { ReleasesBeforeAfter } from './releases.ts';
 
 /** The slowest service-health alarm needs five failing minutes, and metrics arrive about a minute late. */
@@ -35,10 +36,10 @@ export interface PlanInput extends BeforeAfter {
   readonly newStores: readonly StoreKind[];
   /** The migrations that the serving store may lack, or undefined if `cluster migrate` need not run. */
   readonly migrations: readonly string[] | undefined;
-  /** Whether the storage node may lack its schema or its registration. */
-  readonly needsSyncInit: boolean;
-  /** Whether `sync migrate` must run before the storage instances are replaced. */
-  readonly needsSyncMigration: boolean;
+  /** The storage nodes that may lack their schema or their registration. */
+  readonly syncNodesToInit: readonly SyncNode[];
+  /** The storage nodes for which `sync migrate` must run before any instance is replaced. */
+  readonly syncNodesToMigrate: readonly SyncNode[];
   readonly releases: ReleasesBeforeAfter;
   /** The commit of `before`, if it is known. */
   readonly base: string | undefined;
@@ -62,10 +63,8 @@ export type Action =
   /** A smoke test of a new storage node. A rollback would leave that node as it is, so a failure causes none. */
   | { readonly kind: 'verify-sync'; readonly region: string }
   | { readonly kind: 'deploy' | 'delete'; readonly stacks: readonly AssembledStack[] }
-  | {
-      readonly kind: 'keys' | 'logs' | 'migrate' | 'sync-init' | 'sync-migrate';
-      readonly cliArguments: readonly string[];
-    }
+  | { readonly kind: 'keys' | 'logs' | 'migrate'; readonly cliArguments: readonly string[] }
+  | { readonly kind: 'sync-init' | 'sync-migrate'; readonly cliArguments: readonly string[]; readonly node: SyncNode }
   | { readonly kind: 'init'; readonly cliArguments: readonly string[]; readonly store: StoreKind }
   /** `deploy` stops before any change. */
   | { readonly kind: 'manual' }

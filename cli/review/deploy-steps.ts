@@ -26,9 +26,8 @@ import {
   stepsOfKind,
 } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
-import { keepsSyncNode } from '../plan/sync-steps.ts';
 import { type AssembledStack, accountAndRegionOf, keyOf, resourcesByKey, resourcesOf } from '../topology/assembly.ts';
-import { DEPLOY_POLICY_FILES, deployPolicyFile, storeInUse, syncNodeIn } from '../topology/stores.ts';
+import { DEPLOY_POLICY_FILES, deployPolicyFile, hasSyncNode, storeInUse, syncNodesIn } from '../topology/stores.ts';
 import { cassandraAmiReminderSteps } from './recorded-images.ts';
 import { refusalsIn } from './refused.ts';
 import type { SourceChanges } from './sources.ts';
@@ -100,7 +99,7 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
   const oldImages = imagesIn(before);
   const hasOtherImage = imagesIn(after.filter(isServingStack)).some((image) => !oldImages.includes(image));
   const hasNewRelease = buildsImages || bakesService || hasOtherImage;
-  const keepsNode = keepsSyncNode({ before, after });
+  const syncNodes = syncNodesIn(after);
   return {
     name,
     before,
@@ -117,8 +116,8 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
     needsLogsInit: hasNew(SEARCH_DOMAIN) || hasUnknownLogSetup || hasOpenSearchSetupChange(after, sources),
     newStores: storesIn(after).filter((store) => isFirstDeploy || !storesIn(before).includes(store)),
     migrations: inferMigrations({ before, after }, { bakesService, hasNewRelease }, context),
-    needsSyncInit: syncNodeIn(after) !== undefined && !keepsNode,
-    needsSyncMigration: keepsNode && hasNewRelease,
+    syncNodesToInit: syncNodes.filter(({ url }) => !hasSyncNode(before, url)),
+    syncNodesToMigrate: syncNodes.filter(({ url }) => hasNewRelease && hasSyncNode(before, url)),
     releases: sources.releases,
   };
 }

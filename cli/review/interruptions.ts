@@ -121,8 +121,10 @@ function servingChanges(stackSets: BeforeAfter): readonly Finding[] {
 }
 
 function syncNodeChanges(stackSets: BeforeAfter): readonly Finding[] {
-  return retiredSyncNodes(stackSets).map(({ stack: { region }, successor }) => {
-    const effect = `Its users cannot sync until they are moved to ${successor ?? 'another node'}, where their devices upload everything again. Accounts are not affected.`;
+  return retiredSyncNodes(stackSets).map(({ stack: { region }, successor, isReplaced }) => {
+    const isDrained = successor !== undefined && !isReplaced;
+    const fate = isDrained ? 'are moved' : 'cannot sync until they are moved';
+    const effect = `Its users ${fate} to ${successor ?? 'another node'}, where their devices upload everything again. Accounts are not affected.`;
     return { change: 'The Sync storage node stops serving', region, effect };
   });
 }

@@ -41,9 +41,38 @@ export function storeInUse(stacks: readonly AssembledStack[]): StoreKind | undef
   return /^DBWRITER_STORE=(cassandra|mysql)$/m.exec(userDataOf(stacks))?.[1] as StoreKind | undefined;
 }
 
-/** @returns the URL of the storage node that the stacks serve, or undefined if they have no `sync` stack. */
-export function syncNodeIn(stacks: readonly AssembledStack[]): string | undefined {
-  return /^SYNCSTORAGE_PUBLIC_URL=(.+)$/m.exec(userDataOf(stacks.filter(isSyncStack)))?.[1];
+export interface SyncNode {
+  readonly url: string;
+  readonly region: string;
+}
+
+/** The storage nodes that the stacks serve, one for each `sync` stack. */
+export function syncNodesIn(stacks: readonly AssembledStack[]): readonly SyncNode[] {
+  return stacks.filter(isSyncStack).flatMap((stack) => {
+    const url = /^SYNCSTORAGE_PUBLIC_URL=(.+)$/m.exec(userDataOf([stack]))?.[1];
+    return url === undefined ? [] : [{ url, region: stack.region }];
+  });
+}
+
+export function hasSyncNode(stacks: readonly AssembledStack[], url: string): boolean {
+  return syncNodesIn(stacks).some((node) => node.url === url);
+}
+
+/** Whether the dbwriters of every region send deletions and token revocations to the node. */
+export function isKnownToDbwriters(stacks: readonly AssembledStack[], url: string): boolean {
+  return stacks
+    .filter(({ layer }) => layer === 'services')
+    .every((stack) =>
+      /^DBWRITER_STORAGE_URLS?=(.+)$/m
+        .exec(userDataOf([stack]))?.[1]
+        ?.split(',')
+        .includes(url),
+    );
+}
+
+/** Whether the stack's dbwriters or storage instances have the settings for two nodes. */
+export function isConfiguredForTwoNodes(stack: AssembledStack): boolean {
+  return /^(DBWRITER_STORAGE_URLS|SYNCSTORAGE_OTHER_NODE_URL)=/m.test(userDataOf([stack]));
 }
 
 function userDataOf(stacks: readonly AssembledStack[]): string {

@@ -10,7 +10,7 @@ import { planDeploy } from '../../cli/plan/plan.ts';
 import { numberedScriptLines, type Step } from '../../cli/plan/step.ts';
 import { storesIn } from '../../cli/plan/store-steps.ts';
 import { type AssembledStack, readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
-import { syncNodeIn } from '../../cli/topology/stores.ts';
+import { syncNodesIn } from '../../cli/topology/stores.ts';
 import { synthesizeUnchecked } from '../../cli/topology/synthesize-unchecked.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import { bakeLocations } from '../../regions/derived.ts';
@@ -58,8 +58,8 @@ function planFirstDeploy(environment: Environment): readonly Step[] {
     needsLogsInit: 'twoRegions' in environment.shape,
     newStores: storesIn(stacks),
     migrations: undefined,
-    needsSyncInit: syncNodeIn(stacks) !== undefined,
-    needsSyncMigration: false,
+    syncNodesToInit: syncNodesIn(stacks),
+    syncNodesToMigrate: [],
     releases: { before: () => ({}), after: () => ({}) },
     base: undefined,
     cdkOptions: CDK_OPTIONS,

@@ -15,7 +15,7 @@ const plan = (deployed: readonly AssembledStack[], required = 8, syncRequired = 
     deployed,
     { stacks: PROD, schema: { cassandra: 8 } },
     { store: 'cassandra', applied: 9, required },
-    { store: 'sync', applied: 2, required: syncRequired },
+    { schemas: [{ store: 'sync', applied: 2, required: syncRequired }], registered: [] },
   );
 
 test('restores the last region first, and leaves Cassandra and grown volumes as they are', () => {
@@ -81,8 +81,8 @@ test.each([
   });
   const schema = { store, applied: 1, required: 1 };
   const rollback = planRollback(deployed, { stacks: older, schema: { [store]: 1 } }, schema, {
-    ...schema,
-    store: 'sync',
+    schemas: [],
+    registered: [],
   });
   expect(rollback.obstacles).toEqual([]);
   expect(Object.keys(rollback.stacks[0]?.template.Resources ?? {}).filter(isAdded)).toHaveLength(count);

@@ -35,7 +35,7 @@ const rollback = (deployed: Stacks, stacks: Stacks) =>
     deployed,
     { stacks, schema: { cassandra: 8 } },
     { store: 'cassandra', applied: 8, required: 8 },
-    { store: 'sync', applied: 1, required: 1 },
+    { schemas: [{ store: 'sync', applied: 1, required: 1 }], registered: [NODE] },
   );
 
 test('a new node is registered only after both regions have passed without it', () =>

@@ -28,6 +28,6 @@ test.each([
   const readSchema = async () => (isReachable ? syncSchema : Promise.reject(new Error('no tunnel')));
   const context = { services: { readSchema }, reporter: { log: () => undefined } } as unknown as Context;
   const state = { deployed, record: { value } } as unknown as AccountState;
-  const { needsSyncInit, needsSyncMigration } = await surveySync(context, state, PROD);
-  expect([needsSyncInit && 'init', needsSyncMigration && 'migrate'].filter(Boolean)).toEqual(expected);
+  const { syncNodesToInit, syncNodesToMigrate } = await surveySync(context, state, PROD);
+  expect([syncNodesToInit[0] && 'init', syncNodesToMigrate[0] && 'migrate'].filter(Boolean)).toEqual(expected);
 });

@@ -51,6 +51,7 @@ export async function openProject(environment: Environment) {
     runCli: (_command: string): unknown => undefined,
     readSchema: (store: Store): SchemaState => afterMigrations({ store, applied: 0, required: 0 }),
     readSyncSchema: (): SchemaState => afterMigrations({ store: 'sync', applied: 0, required: 0 }),
+    listRegisteredNodes: (): readonly string[] => [],
     runSmokeTest: (_region: string): unknown => smokeResult('passed'),
     createExistingUser: (_region: string): unknown => ({ user: {}, checks: [] }),
     checkExistingUser: (_region: string): unknown => [{ name: "existing user's key", verdict: 'passed' }],

@@ -29,6 +29,7 @@ await runCommandLine('', [
     resolveNs: (name) => askParent('resolveNs', name),
     runCli: (cliArguments) => askParent('runCli', cliArguments.join(' ')),
     readSchema: (_, store) => askParent(store === 'sync' ? 'readSyncSchema' : 'readSchema', store),
+    listRegisteredNodes: () => askParent('listRegisteredNodes', undefined),
     runSmokeTest: (_, region) => askParent('runSmokeTest', region),
     existingUser: {
       create: (_, region) => askParent('createExistingUser', region),
