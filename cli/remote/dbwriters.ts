@@ -12,29 +12,45 @@ import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
 import { openSecretStore } from '../aws/secrets/secret-store.ts';
 import { firstSuccess, openTunnel } from '../aws/tunnel.ts';
 
+interface DbwriterTunnel {
+  readonly target: TargetOptions;
+  close(): Promise<void>;
+}
+
 /** @param regions tried in order. On MySQL they only locate the writer, because other dbwriters are on standby. */
 export function reachDbwriters(
   environment: Environment,
   regions: readonly string[] = servingRegions(environment).map(({ name }) => name),
-): Promise<{ readonly target: TargetOptions; close(): Promise<void> }> {
-  const { name, account } = environment;
+): Promise<DbwriterTunnel> {
+  return firstSuccess(regions, async (region) => {
+    await requireAccount({ account: environment.account, region });
+    const database = servingStore(environment) === 'mysql' ? await readDatabase(environment, region) : undefined;
+    return openDbwriterTunnel(environment, database?.writerRegion ?? region, region);
+  });
+}
+
+/** Reaches the dbwriters of one region, even if they are on standby. Calls AWS only in the given regions. */
+export async function openDbwriterTunnel(
+  environment: Environment,
+  region: string,
+  secretRegion = region,
+): Promise<DbwriterTunnel> {
+  const { name } = environment;
   const secret = declaredSecrets(environment).find(({ shortName }) => shortName === 'operator-dbwriter');
   if (secret === undefined) throw new RangeError(`${name} declares no operator secret`);
   const host = internalName(environment, 'dbwriter');
-  return firstSuccess(regions, async (region) => {
-    await requireAccount({ account, region });
-    const database = servingStore(environment) === 'mysql' ? await readDatabase(environment, region) : undefined;
-    const secrets = await openSecretStore();
-    const operatorSecret = await secrets.read({ ...secret, region }, pairSecrets).finally(() => secrets.close());
-    const contact = await openTunnel({
-      environment: name,
-      region: database?.writerRegion ?? region,
-      via: ['tokenserver', 'webhead'],
-      host,
-      remotePort: HTTPS_PORT,
-    });
-    const signingSecret = secretReference(environment, 'token-signing');
-    const target = { data: '', dbwriter: `https://${host}`, contact, operatorSecret, signingSecret };
-    return { target, close: contact.close };
+  const secrets = await openSecretStore();
+  const operatorSecret = await secrets
+    .read({ ...secret, region: secretRegion }, pairSecrets)
+    .finally(() => secrets.close());
+  const contact = await openTunnel({
+    environment: name,
+    region,
+    via: ['tokenserver', 'webhead'],
+    host,
+    remotePort: HTTPS_PORT,
   });
+  const signingSecret = secretReference(environment, 'token-signing');
+  const target = { data: '', dbwriter: `https://${host}`, contact, operatorSecret, signingSecret };
+  return { target, close: contact.close };
 }

@@ -1,23 +1,20 @@
 /** Runs `picl-idp sync init`, `sync migrate` and `keys renew --sync`. All are safe to repeat. */
 
-import { probeNode } from '../../../app/box/node-secrets/rotation.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import type { Output } from '../../../app/cli/options.ts';
-import { signingSecretOf } from '../../../app/domain/assignments/node-secrets.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
-import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
 import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import { ensureUser } from '../../../app/storage/mysql/roles.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import { servingRegions, syncNodesOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { declaredSecrets, secretOfKind } from '../../aws/secrets/declared-secrets.ts';
-import { openSecretStore } from '../../aws/secrets/secret-store.ts';
+import { declaredSecrets } from '../../aws/secrets/declared-secrets.ts';
 import { systemClock } from '../../project/this-process.ts';
 import { reachDbwriters } from '../../remote/dbwriters.ts';
 import { createDatabase, logInToWriter, rotatePasswords, type SetupOptions } from '../aurora/setup.ts';
 import { reachSyncDatabase, type SyncDatabase, selectSyncNodes } from './connect.ts';
+import { createNodeProbe } from './probe.ts';
 
 /** The most that `nodes update --capacity` accepts. Aurora's storage grows by itself, so the node is never full. */
 const NODE_CAPACITY = 999_999_999;
@@ -60,19 +57,10 @@ async function setUpNode(environment: Environment, { json, registers, region }: 
   return { steps, node: target.node, state };
 }
 
-/** Reads from the node's public URL, with a token such as the token servers will issue. */
 async function waitForNode(environment: Environment, { node, region }: SyncDatabase, output: Output): Promise<void> {
-  const source = { ...secretOfKind(declaredSecrets(environment), 'token-signing'), region };
-  const store = await openSecretStore();
-  const { nodeSecrets, metricsKey } = await store.read(source, signingSecretSchema).finally(() => store.close());
-  const secret = signingSecretOf(nodeSecrets, node, Date.now() / 1000);
-  const fix = `run npx picl-idp keys init ${environment.name}`;
-  if (secret === undefined) throw new Error(`${source.name} has no secret for ${node}: ${fix}`);
+  const probe = await createNodeProbe(environment, node, region);
   const onWaiting = (reason: string) => output.error(`Waiting for ${node}: ${reason}`);
-  await waitForCondition({ what: node, timeoutMs: NODE_TIMEOUT_MS, clock: systemClock, onWaiting }, async () => {
-    const failure = await probeNode(node, { service: SYNC_SERVICE, secret, metricsKey });
-    return failure?.isRefusal ? `it rejects the token servers' secret: ${fix}` : failure?.text;
-  });
+  await waitForCondition({ what: node, timeoutMs: NODE_TIMEOUT_MS, clock: systemClock, onWaiting }, probe);
 }
 
 /** A node that is already registered keeps its capacity and state. */

@@ -1,5 +1,7 @@
 /** Runs the concurrency tests of the conformance suites on real Cassandra, where Paxos picks the winner. */
 
+import { test } from '@jest/globals';
+import { expectEvacuation } from '../../../cli/mysql/support/evacuation.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { openStoreFixture } from '../../../support/store-fixture.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
@@ -19,6 +21,10 @@ describeRing('store conformance', () => {
   describeTokenOperations('Cassandra', openStore, RACES);
   describeLimitsAndEvents('Cassandra', openStore, RACES);
   describeAssignments('Cassandra', openStore, RACES);
+  test("new users spread over two nodes, and an evacuation moves only the lost node's", async () => {
+    const { store, close } = await openStore();
+    await expectEvacuation(store).finally(close);
+  });
   const openFixture = () => openStoreFixture({ backing: backingOver(cluster), remote: true });
   describeStoreConformance('Cassandra behind a dbwriter', openFixture, RACES);
   describeDeviceCommands('Cassandra behind a dbwriter', openFixture, RACES);
