@@ -11,7 +11,7 @@ import { findDeletionConflict } from '../../../lib/lifetime/deletion-passes.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
 import { INBOX_PORT } from '../../../lib/ports.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
-import { primaryRegion, servingRegions, syncOf, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
+import { primaryRegion, servingRegions, syncNodesOf, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { FaultName } from '../faults.ts';
 import { formatDuration } from '../options.ts';
@@ -125,8 +125,8 @@ async function openEnvironment(
   const aurora = await readAuroraState(environment);
   const writerRegion = aurora?.writerRegion ?? primary;
   // Next to a real node, the placeholder would be assigned users who then cannot sync.
-  const sync = syncOf(environment);
-  if (sync === undefined) await addStorageNode(environment, writerRegion.name);
+  const storageHosts = syncNodesOf(environment).map(({ nodeUrl }) => new URL(nodeUrl).hostname);
+  if (storageHosts.length === 0) await addStorageNode(environment, writerRegion.name);
   const seedSecondsMax = Math.ceil(MARGIN_SECONDS + requirements.accounts * SEED_TIMEOUT_SECONDS_PER_ACCOUNT);
   await seed(
     storeProgram('dbwriter', writerRegion, seedSecondsMax),
@@ -159,7 +159,7 @@ async function openEnvironment(
       accountsUrl: accountsUrl(environment),
       tokensUrl: tokensUrl(environment),
       mailUrl: `http://${internalName(environment, 'mail')}:${INBOX_PORT}`,
-      storageHosts: sync !== undefined && requirements.needsStorage ? [new URL(sync.nodeUrl).hostname] : [],
+      storageHosts: requirements.needsStorage ? storageHosts : [],
       seeded: { secret, accounts: requirements.accounts },
       issuerKey: secret,
     },
