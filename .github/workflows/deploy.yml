@@ -58,7 +58,7 @@ jobs:
           curl --fail --silent --show-error --retry 3 --max-time 60 --remote-name \
             https://s3.amazonaws.com/session-manager-downloads/plugin/latest/ubuntu_64bit/session-manager-plugin.deb
           sudo dpkg --install session-manager-plugin.deb
-      - uses: aws-actions/configure-aws-credentials@v5
+      - uses: aws-actions/configure-aws-credentials@v6
         with:
           role-to-assume: ${{ vars.DEPLOY_ROLE_ARN }}
           role-session-name: github-${{ github.run_id }}
