@@ -26,7 +26,7 @@ const ring = z.strictObject({
 });
 
 const auroraVersion = stringMatching(
-  'an Aurora MySQL 8.4 version, for example 8.4.mysql_aurora.8.4.7',
+  'an Aurora MySQL 8.4 version, for example 8.4.mysql_aurora.8.4.10',
   /^8\.4\.mysql_aurora\.8\.4(\.\d+)+$/,
 );
 

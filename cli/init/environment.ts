@@ -47,7 +47,7 @@ const NETWORKS = Array.from({ length: 156 }, (_, index) => `10.${100 + index}.0.
 
 const LOG_ROUTERS = { instanceType: 't4g.small', machines: 2 };
 const WITNESS = { instanceType: 'r7g.large', volumeGiB: 50 };
-const AURORA = { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' };
+const AURORA = { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.10' };
 
 export function regionNeeds(topology: Topology): readonly RegionNeeds[] {
   const { size, store, sync, regions } = topology;
