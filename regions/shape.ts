@@ -206,6 +206,11 @@ export const twoRegions = z.strictObject({
     volumeGiB: integerBetween(10, 3000),
     /** The number of days for which logs can be searched. */
     daysKept: integerBetween(1, 90),
+    /** Raising it upgrades the domain in place, which cannot be undone. @default 'OpenSearch_2.19' */
+    engineVersion: stringMatching(
+      'OpenSearch_2.19 or a later version, for example OpenSearch_3.5',
+      /^OpenSearch_(2\.19|[3-9]\.\d{1,2})$/,
+    ).optional(),
   }),
   /** Load generators. None runs until a load test scales the group up. @default - none */
   generators: z

@@ -31,6 +31,7 @@ export function findDeployRisks(
   return [
     ...changedVolumes(comparison),
     ...shrinkingOpenSearch(comparison),
+    ...upgradedOpenSearch(comparison),
     ...updatedSecrets(comparison),
     ...mergeSimilar(vcpuRisks).map(({ text, group }) => ({
       what: text,
@@ -70,6 +71,18 @@ function shrinkingOpenSearch(comparison: Comparison): readonly DeployRisk[] {
   if (changed.length === 0) return [];
   const what = "The OpenSearch domain's volumes shrink. OpenSearch Service rejects this if the stored logs do not fit.";
   return [{ what, where: formatLocations(changed, comparison.after) }];
+}
+
+/** The guard refuses a downgrade, and an upgrade that would replace the domain. */
+function upgradedOpenSearch(comparison: Comparison): readonly DeployRisk[] {
+  return pairResources(comparison, 'AWS::OpenSearchService::Domain').flatMap((pair) => {
+    const from = String(pair.old['EngineVersion']);
+    const to = String(pair.now['EngineVersion']);
+    const isInPlace = pair.resource.UpdatePolicy?.['EnableVersionUpgrade'] === true;
+    if (!isInPlace || from.localeCompare(to, 'en', { numeric: true }) >= 0) return [];
+    const what = `The OpenSearch domain is upgraded in place from ${from} to ${to}, which keeps its logs and cannot be undone. OpenSearch Service rejects this if its upgrade check fails.`;
+    return [{ what, where: formatLocations([pair], comparison.after) }];
+  });
 }
 
 function vcpuIncreases({ name, before, after }: ReviewedEnvironment) {

@@ -16,8 +16,8 @@ import { HTTPS_PORT } from '../ports.ts';
 import { retainWith } from '../retention.ts';
 import { addSearchName } from './search-name.ts';
 
-/** The version that the log delivery tests run against. */
-const ENGINE_VERSION = 'OpenSearch_2.19';
+/** The version that the log delivery tests run against. Raising it upgrades every domain that sets no version. */
+const DEFAULT_ENGINE_VERSION = 'OpenSearch_2.19';
 /** TLS 1.2 and 1.3 with forward secrecy. */
 const TLS_POLICY = 'Policy-Min-TLS-1-2-PFS-2023-10';
 const ZONES_MAX = 3;
@@ -87,7 +87,7 @@ export class SearchDomain extends Construct {
     const errorLog = this.addErrorLog(environment, region);
     const domain = new CfnDomain(this, 'Domain', {
       domainName: searchDomainName(environment),
-      engineVersion: ENGINE_VERSION,
+      engineVersion: size.engineVersion ?? DEFAULT_ENGINE_VERSION,
       clusterConfig: {
         instanceType: size.instanceType,
         instanceCount: size.machines,
