@@ -34,6 +34,7 @@ import { sharedImagesCheck } from './shared-images.ts';
 import { subscriptionsCheck } from './subscriptions.ts';
 import { syncCheck } from './sync.ts';
 import { titleOf } from './titles.ts';
+import { auroraUpdatesCheck, imageAgeCheck } from './updates.ts';
 
 export interface DoctorOptions extends TemplatesOptions {
   readonly fix: boolean;
@@ -59,6 +60,7 @@ const CHECKS: readonly Check[] = [
   quotasCheck,
   regionFactsCheck,
   imagesCheck,
+  imageAgeCheck,
   orphanedResourcesCheck,
   nameConflictsCheck,
   backupsCheck,
@@ -75,6 +77,7 @@ const CHECKS: readonly Check[] = [
   cassandraCheck,
   auroraCheck,
   syncCheck,
+  auroraUpdatesCheck,
 ];
 
 /** Leaves out GuardDuty's resources in a VPC, which only block its deletion. */
