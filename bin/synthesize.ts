@@ -1,11 +1,14 @@
 /** Builds the release, creates a CDK app's stacks, validates them and writes the cloud assembly. */
 
 import { App, Validations } from 'aws-cdk-lib';
-import { buildRelease, type Release } from '../cli/release/build.ts';
+import { buildRelease } from '../cli/release/build.ts';
+import type { Release } from '../lib/image/machine-image.ts';
+import { readImagePatch } from '../regions/image-patch.ts';
 
 /** @param createStacks adds the stacks to the app. Their instances run `release`. */
 export async function synthesize(createStacks: (app: App, release: Release) => void): Promise<void> {
   const root = process.cwd();
+  const imagePatch = readImagePatch(root);
   const release = buildRelease({ root, releases: `${root}/dist` });
   // Stack traces and tree metadata are disabled because they slow down synthesis. Stack traces also contain the
   // checkout's path, which makes the output irreproducible. Nothing uses the tree metadata.
@@ -18,6 +21,6 @@ export async function synthesize(createStacks: (app: App, release: Release) => v
     const { AwsSolutionsChecks } = await import('cdk-nag');
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
   }
-  createStacks(app, release);
+  createStacks(app, { ...release, imagePatch });
   app.synth();
 }

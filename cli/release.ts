@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { RELEASE_ID_CHARACTERS } from '../lib/image/start-image.ts';
 import { PACKAGE_ROOT, packagedRelease } from '../lib/package-root.ts';
 import { addImageCommands } from './images/commands.ts';
+import { addPatchCommand } from './images/patch.ts';
 import { isEntryPoint } from './project/entry-point.ts';
 import { findDependentProject } from './project/root.ts';
 import { addPruneCommand } from './prune/command.ts';
@@ -33,6 +34,7 @@ export const program = new Command('picl-idp release')
     process.stdout.write(`${text}\n`);
   });
 addImageCommands(program, root);
+addPatchCommand(program, root);
 addPruneCommand(program, root);
 if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 

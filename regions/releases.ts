@@ -43,7 +43,7 @@ export function readImagesFile(root: string): unknown {
   return existsSync(join(root, RECORDED_IMAGES_FILE)) ? readJson(root, RECORDED_IMAGES_FILE) : NO_RECORDED_IMAGES;
 }
 
-function readJson(root: string, path: string): unknown {
+export function readJson(root: string, path: string): unknown {
   try {
     return JSON.parse(readFileSync(join(root, path), 'utf8'));
   } catch (cause) {

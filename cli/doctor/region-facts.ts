@@ -104,7 +104,7 @@ const checkParentImages: RegionCheck = async (_client, { region: { name: region 
       subject,
       verdict: 'fault',
       detail,
-      remedy: 'pin the parent image to a date that its vendor has published',
+      remedy: 'choose a date that Canonical has published: npx picl-idp release patch --ubuntu-date DATE',
     };
   });
 };

@@ -78,7 +78,7 @@ function releaseFile(root: string, id: string): string {
 }
 
 /** Replaces a file atomically. */
-function replaceFile(file: string, text: string): void {
+export function replaceFile(file: string, text: string): void {
   mkdirSync(dirname(file), { recursive: true });
   replaceFileSync(file, (temporary) => writeFileSync(temporary, text));
 }

@@ -196,7 +196,7 @@ function parseFailures({ name, unread }: ReviewedEnvironment): Review['unread'] 
 function hasRecipeChanges(stackSets: BeforeAfter): boolean {
   return pairResources(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(
     ({ old: propertiesBefore, now: propertiesAfter }) =>
-      ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some(
+      ['Data', 'Description', 'ParentImage', 'Components', 'BlockDeviceMappings'].some(
         (property) => !isDeepStrictEqual(propertiesBefore[property], propertiesAfter[property]),
       ),
   );

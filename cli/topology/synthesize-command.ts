@@ -5,9 +5,10 @@
  */
 
 import { loadEnvironments } from '../../regions/environments.ts';
+import { readImagePatch } from '../../regions/image-patch.ts';
 import { reportConfigErrors } from '../project/report-errors.ts';
 import { synthesizeUnchecked } from './synthesize-unchecked.ts';
 
 const [folder, contentHash] = process.argv.slice(2);
 if (folder === undefined) throw new RangeError('got no folder, allowed: FOLDER [HASH]');
-void reportConfigErrors(() => synthesizeUnchecked(loadEnvironments(), folder, contentHash));
+void reportConfigErrors(() => synthesizeUnchecked(loadEnvironments(), folder, contentHash, readImagePatch('.')));

@@ -84,9 +84,12 @@ export class ImageRecipe extends Construct {
       });
       return { componentArn: attrArn, ...(component.takesRelease ? { parameters: releaseParameters } : {}) };
     });
+    const { imagePatch } = image.release;
     this.recipeArn = new CfnImageRecipe(this, 'Recipe', {
       name: `${name}-${image.contentHash.slice(0, HASH_PREFIX_LENGTH)}`,
       version: '1.0.x',
+      // Snapshots mask the hash, so only this shows a patch to reviewers.
+      description: imagePatch && `Patch requested at ${imagePatch.requestedAt}`,
       parentImage: image.baseImage,
       components,
       blockDeviceMappings: [

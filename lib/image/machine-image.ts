@@ -4,16 +4,19 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageKind } from '../../regions/derived.ts';
+import type { ImagePatch } from '../../regions/image-patch.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { PACKAGE_ROOT } from '../package-root.ts';
 import { componentDocument, type Step } from './component-document.ts';
-import { BASE_IMAGE, CADDY, CASSANDRA, readNodePins } from './pins.ts';
+import { BASE_IMAGE, CADDY, CASSANDRA, readNodePins, ubuntuImage } from './pins.ts';
 
 /** A built release of `app/`. */
 export interface Release {
   readonly folder: string;
   /** The hash of all build inputs: 64 hexadecimal digits. */
   readonly contentHash: string;
+  /** Changes the content hashes of the images, but not that of the release. @default - none */
+  readonly imagePatch?: ImagePatch | undefined;
 }
 
 interface ImageComponent {
@@ -68,13 +71,15 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
     return { name: step.name, document, takesRelease: step.takesRelease, contentHash: sha256(document) };
   });
   const sharing = sharedWith.length === 0 ? {} : { sharedWith };
+  const { imagePatch } = release;
   const hashInput = {
     kind,
-    baseImage: BASE_IMAGE,
+    baseImage: imagePatch?.ubuntuDate === undefined ? BASE_IMAGE : ubuntuImage(imagePatch.ubuntuDate),
     diskGiB: DISK_GIB,
     components: components.map(({ name, contentHash }) => [name, contentHash]),
     release: release.contentHash,
     ...sharing,
+    patchRequestedAt: imagePatch?.requestedAt,
   };
   const { baseImage, diskGiB } = hashInput;
   return { kind, baseImage, diskGiB, components, release, ...sharing, contentHash: sha256(JSON.stringify(hashInput)) };

@@ -8,14 +8,18 @@ import { join } from 'node:path';
 import { BUILD_FILE } from '../package-root.ts';
 
 /**
- * The build date of Canonical's Ubuntu 24.04 LTS image. Choose a later date to get newer security updates. Synthesis is
+ * The build date of Canonical's Ubuntu 24.04 LTS image. A project can override it with `release patch`. Synthesis is
  * offline, so an invalid date fails only at the first bake. To list valid dates, run
  * `aws ssm get-parameters-by-path --recursive --path` on `/aws/service/canonical/ubuntu/server/24.04/stable`.
  */
 const UBUNTU_DATE = '20260923';
 
 /** A public SSM parameter that resolves to the regional AMI in every region. */
-export const BASE_IMAGE = `ssm:/aws/service/canonical/ubuntu/server/24.04/stable/${UBUNTU_DATE}/arm64/hvm/ebs-gp3/ami-id`;
+export function ubuntuImage(date: string): string {
+  return `ssm:/aws/service/canonical/ubuntu/server/24.04/stable/${date}/arm64/hvm/ebs-gp3/ami-id`;
+}
+
+export const BASE_IMAGE = ubuntuImage(UBUNTU_DATE);
 
 interface NodePins {
   readonly version: string;

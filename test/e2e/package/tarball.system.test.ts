@@ -110,3 +110,13 @@ test('after installing a newer build, review describes the upgrade, and deploy s
   expect(deployedTemplate()).toContain(imageHashOf(newHash));
   await expect(run('npx', 'picl-idp', 'snapshots', '--check')).rejects.toThrow('changed test/stacks/release.json');
 });
+
+test('after release patch, deploy ships the same release in a new image, once', async () => {
+  const contentHash = await releaseHash();
+  const { requestedAt } = JSON.parse(await run('npx', 'picl-idp', 'release', 'patch', '--json'));
+  expect(await deploy()).toBe('deployed');
+  const patched = imagesOf({ folder: '', contentHash, imagePatch: { requestedAt } }).service;
+  expect(deployedTemplate()).toContain(patched.contentHash);
+  expect(deployedTemplate()).not.toContain(imageHashOf(contentHash));
+  expect(await deploy()).toBe('unchanged');
+});

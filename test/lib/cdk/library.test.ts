@@ -8,8 +8,10 @@ import { Template } from 'aws-cdk-lib/assertions';
 import { Port, SecurityGroup, SubnetType } from 'aws-cdk-lib/aws-ec2';
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Queue } from 'aws-cdk-lib/aws-sqs';
-import { readAssembly } from '../../../cli/topology/assembly.ts';
+import { asSnapshot } from '../../../cli/guard/snapshot.ts';
+import { readAssembly, resourcesOf } from '../../../cli/topology/assembly.ts';
 import type { EnvironmentConfig } from '../../../lib/cdk/index.ts';
+import { reviewText } from '../../cli/review/support/review-text.ts';
 import { dev } from '../../fixtures/regions/dev.ts';
 import { hardenedbox } from '../../fixtures/regions/hardened.ts';
 import { loadtest } from '../../fixtures/regions/loadtest.ts';
@@ -51,7 +53,7 @@ test("the stacks are a clone's, whatever the app's flags, metadata options, boot
   const defaultStackSynthesizer = new DefaultStackSynthesizer({ qualifier: 'other' });
   const app = newApp({ context, defaultStackSynthesizer, analyticsReporting: true });
   new Queue(new Stack(app, 'Agnostic'), 'Queue');
-  addIdentityService(app, { environments });
+  addIdentityService(app, { environments, projectRoot: tempDir() });
   expect(assemble(app)).toEqual(assemble(clone));
 });
 
@@ -125,6 +127,25 @@ test('an imported role, security group, VPC and topic put their resources into t
       withNewOutputs.push(name);
   }
   expect(withNewOutputs).toEqual(['loadtest-us-east-1-services']);
+});
+
+test("a patch in the project replaces the box's recipe but not its release, and the review reports a bake", () => {
+  const projectRoot = tempDir();
+  const synthesize = () => {
+    const app = newApp();
+    addIdentityService(app, { environments: [dev], projectRoot });
+    const stacks = assemble(app);
+    return { stacks, recipe: resourcesOf(stacks, 'AWS::ImageBuilder::ImageRecipe')[0]?.resource.Properties ?? {} };
+  };
+  const before = synthesize();
+  mkdirSync(join(projectRoot, 'regions'));
+  writeFileSync(join(projectRoot, 'regions/image-patch.json'), '{ "requestedAt": "2027-01-31T12:00:00Z" }');
+  const after = synthesize();
+  expect(after.recipe['Name']).not.toBe(before.recipe['Name']);
+  expect(after.recipe['Components']).toEqual(before.recipe['Components']);
+  expect(reviewText(before.stacks.map(asSnapshot), after.stacks.map(asSnapshot))).toContain(
+    'dev: the deploy bakes new images and replaces the instances',
+  );
 });
 
 describe('rejected', () => {
