@@ -109,6 +109,7 @@ test('covers every page that contains AWS CLI commands', () =>
     'aws/access-control.md',
     'aws/topology.md',
     'operations/disaster-recovery.md',
+    'operations/patching.md',
     'operations/store-move.md',
     'runbook.md',
   ]));
