@@ -71,7 +71,8 @@ export const RDS_HANDLERS: ResourceHandlers = {
       const globalClusters = context.registry.ofType('AWS::RDS::GlobalCluster');
       if (globalName !== undefined && !globalClusters.some(({ physicalId }) => physicalId === globalName))
         throw new RangeError(`the global cluster ${globalName} does not exist`);
-      const parameters = { ...declared, Tags: withStackTags(context, declared['Tags']) };
+      // Moto has no default size for Aurora's storage types, and fails without one.
+      const parameters = { AllocatedStorage: 1, ...declared, Tags: withStackTags(context, declared['Tags']) };
       const { physicalId, attributes } = await callForResource(context, 'rds:CreateDBCluster', parameters, {
         responsePath: 'DBCluster',
         id: 'DBClusterIdentifier',
