@@ -63,6 +63,7 @@ export const NOT_QUICK = {
     'test/docs/cdk-deploy.test.ts',
     'test/lib/cdk/library.test.ts',
     'test/lib/image/not-baked.test.ts',
+    'test/lib/logs/engine-version.test.ts',
     'test/stacks/preflight.test.ts',
     // These start a process for each case.
     'test/app/cassandra/node/main.test.ts',

@@ -58,12 +58,13 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
     arm64: ['test/e2e/first-boot/arm64.system.test.ts'],
     damage: ['test/app/box/damage/**'],
     container: ['test/e2e/container/**'],
-    package: ['test/e2e/package/{cdk-app,oldest-node,tarball}.system.test.ts'],
+    package: ['test/e2e/package/{cdk-app,cdk-deploy,oldest-node,tarball}.system.test.ts'],
     // These test the AWS emulation, or deploy whole environments to it.
     rehearsal: [
       'test/tools/moto.system.test.ts',
       'test/tools/rehearse/aws.system.test.ts',
       'test/cli/deploy/access-control.system.test.ts',
+      'test/cli/deploy/printed-commands.system.test.ts',
       'test/cli/deploy/prod.system.test.ts',
       'test/cli/deploy/released.system.test.ts',
       'test/cli/deploy/regions.system.test.ts',
@@ -88,7 +89,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/app/services/syncstorage/{failover,firefox}.system.test.ts',
       'test/cli/{account-setup,backups,cassandra,destroy,images,init,prune}/**',
       'test/cli/deploy/{account-picture,box,failed-creation,refusals}.system.test.ts',
-      'test/cli/doctor/{account,images,names,sync}.system.test.ts',
+      'test/cli/doctor/{account,images,names,sync,updates}.system.test.ts',
       'test/cli/keys/renew.system.test.ts',
       'test/cli/logs-session.system.test.ts',
       'test/docs/**',
