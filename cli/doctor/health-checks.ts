@@ -12,23 +12,26 @@ import { type Check, checkEach, type Finding } from './finding.ts';
 export const healthChecksCheck: Check = {
   name: 'health checks',
   async run({ stacks }) {
-    const edgeStacks = stacks.filter((stack) => stack.layer === 'edge');
+    const hasHealthCheck = (stack: AssembledStack) => resourcesOf([stack], 'AWS::Route53::HealthCheck').length > 0;
+    const checkedStacks = stacks.filter(
+      (stack) => stack.layer === 'edge' || (stack.layer === 'sync' && hasHealthCheck(stack)),
+    );
     const { Route53Client } = (await import('@aws-sdk/client-route-53')).default;
     // Route 53 is a global service.
     return withClient(new Route53Client({ region: 'us-east-1' }), (client) =>
-      checkEach(edgeStacks, { subject: findingSubject, find: (edgeStack) => findOverridden(client, edgeStack) }),
+      checkEach(checkedStacks, { subject: findingSubject, find: (stack) => findOverridden(client, stack) }),
     );
   },
 };
 
-async function findOverridden(client: Route53Client, edgeStack: AssembledStack): Promise<Finding> {
-  const subject = findingSubject(edgeStack);
+async function findOverridden(client: Route53Client, stack: AssembledStack): Promise<Finding> {
+  const subject = findingSubject(stack);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const { GetHealthCheckCommand } = (await import('@aws-sdk/client-route-53')).default;
-  const ids = await withClient(new CloudFormationClient({ region: edgeStack.region }), (cloudFormation) =>
-    physicalIds(cloudFormation, edgeStack.name),
+  const ids = await withClient(new CloudFormationClient({ region: stack.region }), (cloudFormation) =>
+    physicalIds(cloudFormation, stack.name),
   );
-  const healthCheckIds = resourcesOf([edgeStack], 'AWS::Route53::HealthCheck').flatMap(({ id }) => ids.get(id) ?? []);
+  const healthCheckIds = resourcesOf([stack], 'AWS::Route53::HealthCheck').flatMap(({ id }) => ids.get(id) ?? []);
   if (healthCheckIds.length === 0) return { subject, verdict: 'ok', detail: 'not deployed yet' };
   const responses = await Promise.all(
     healthCheckIds.map((HealthCheckId) => client.send(new GetHealthCheckCommand({ HealthCheckId }), timeoutOptions())),
@@ -43,11 +46,15 @@ async function findOverridden(client: Route53Client, edgeStack: AssembledStack):
     : ['traffic is routed away because these health checks are inverted', '--no-inverted'];
   const names = overridden.map((config) => config?.FullyQualifiedDomainName).sort();
   const detail = `${problem}: ${names.join(', ')}`;
-  // `update_checks` is a shell function from the runbook. It updates the health checks of the region in `$R`.
-  const remedy = `once the region is healthy: R=${edgeStack.region}; update_checks ${options} (see docs/runbook.md)`;
+  // `update_checks` is a shell function from the runbook. It updates the edge stack's health checks in `$R`.
+  const command =
+    stack.layer === 'edge'
+      ? `R=${stack.region}; update_checks ${options} (see docs/runbook.md)`
+      : `aws route53 update-health-check --health-check-id ${healthCheckIds[0]} ${options}`;
+  const remedy = `once the region is healthy: ${command}`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 
-function findingSubject({ region }: AssembledStack): string {
-  return `health checks ${region}`;
+function findingSubject({ layer, region }: AssembledStack): string {
+  return `${layer === 'sync' ? 'Sync health check' : 'health checks'} ${region}`;
 }

@@ -172,7 +172,7 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
 };
 
 async function hasConflictingRecord({ region, name, properties }: NamedResource): Promise<boolean> {
-  const { HostedZoneId: zoneId, Type: type, Region: latencyRegion } = properties;
+  const { HostedZoneId: zoneId, Type: type, Region: latencyRegion, Failover: failover } = properties;
   // A zone id that is not a literal refers to a private zone that this app creates, so there is nothing to conflict
   // with.
   if (typeof zoneId !== 'string') return false;
@@ -188,7 +188,9 @@ async function hasConflictingRecord({ region, name, properties }: NamedResource)
   return (
     records
       .filter((record) => record.Name === `${name}.` && (record.Type === type || record.Type === 'CNAME'))
-      // Only latency records of different regions can share a name and type.
+      // The primary and the secondary failover record of a name come from different stacks.
+      .filter((record) => record.Failover === undefined || failover === undefined || record.Failover === failover)
+      // Otherwise, only latency records of different regions can share a name and type.
       .some((record) => record.Region === undefined || latencyRegion === undefined || record.Region === latencyRegion)
   );
 }

@@ -1,4 +1,4 @@
-/** `picl-idp doctor` checks of Sync storage: its Aurora cluster, its schema, its secrets, and the registration of its node. */
+/** `picl-idp doctor` checks of each Sync storage node: its Aurora cluster, its schema, its secrets, and its registration. */
 
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
@@ -8,19 +8,19 @@ import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
 import { MysqlUnsupported } from '../../app/storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../app/storage/sql/migrate.ts';
 import { syncClusterName } from '../../lib/names.ts';
-import { syncNodeUrl } from '../../regions/derived.ts';
+import { syncNodesOf, syncNodeUrl } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { readCluster } from '../aws/rds.ts';
 import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
 import { reconcileNodeSecrets } from '../aws/secrets/node-secrets.ts';
 import { openSecretStore } from '../aws/secrets/secret-store.ts';
+import { usersPerNodeByPopulation } from '../cost/sync-capacity.ts';
 import { NotInitialized } from '../mysql/aurora/setup.ts';
 import { connectToSyncDatabase } from '../mysql/sync/connect.ts';
 import { reachDbwriters } from '../remote/dbwriters.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { syncCluster } from '../topology/stores.ts';
 import { auroraOfferingsCheck, findInstanceProblem } from './aurora.ts';
-import { type Check, checkEach, type Finding, fault, ok, type Result, regionsOf } from './finding.ts';
+import { type Check, checkEach, type Finding, fault, ok, type Result, regionsOf, warning } from './finding.ts';
 
 interface RegisteredNode {
   readonly node: string;
@@ -36,23 +36,25 @@ export const syncCheck: Check = {
   name: 'Sync storage',
   async run(context) {
     const { environment, stacks } = context;
-    const stack = syncCluster(stacks)?.stack;
+    const databaseStacks = stacks.filter(({ layer }) => layer === 'syncdb');
+    const nodeRegions = regionsOf(databaseStacks);
     const otherRegions = regionsOf(
-      stacks.filter(({ layer, region }) => layer === 'services' && region !== stack?.region),
+      stacks.filter(({ layer, region }) => layer === 'services' && !nodeRegions.includes(region)),
     );
     const findings = [...(await findOrphanedClusters(environment, otherRegions))];
-    if (stack === undefined) return findings;
-    findings.push(...(await auroraOfferingsCheck.run({ ...context, stacks: [stack] })));
     const checks = {
       'Sync database cluster': checkCluster,
       'Sync schema': checkDatabase,
       'Sync secrets': checkSecrets,
       'Sync node': checkNode,
     };
-    for (const [subject, check] of Object.entries(checks)) {
-      const result = await check(environment, stack).catch((error: unknown) => resultOfError(environment, error));
-      findings.push({ subject, ...result });
-      if (result === NOT_DEPLOYED) break;
+    for (const stack of databaseStacks) {
+      findings.push(...(await auroraOfferingsCheck.run({ ...context, stacks: [stack] })));
+      for (const [subject, check] of Object.entries(checks)) {
+        const result = await check(environment, stack).catch((error: unknown) => resultOfError(environment, error));
+        findings.push({ subject: databaseStacks.length > 1 ? `${subject} ${stack.region}` : subject, ...result });
+        if (result === NOT_DEPLOYED) break;
+      }
     }
     return findings;
   },
@@ -92,9 +94,9 @@ async function checkCluster(environment: Environment, stack: AssembledStack): Pr
   return fault(problem, 'see "Sync database instance is down" in docs/runbook.md');
 }
 
-async function checkDatabase(environment: Environment): Promise<Result> {
+async function checkDatabase(environment: Environment, { region }: AssembledStack): Promise<Result> {
   await using cleanup = new AsyncDisposableStack();
-  const { database } = await connectToSyncDatabase(environment, cleanup);
+  const { database } = await connectToSyncDatabase(environment, cleanup, region);
   await assertRecordsDatabase(database);
   return ok('the schema is current');
 }
@@ -117,7 +119,7 @@ async function checkNode(environment: Environment, { region }: AssembledStack): 
   return judgeNodes(environment, region, nodes);
 }
 
-/** @param region the region that has Sync storage. */
+/** @param region the region of the node to judge. */
 export function judgeNodes(environment: Environment, region: string, nodes: readonly RegisteredNode[]): Result {
   const url = syncNodeUrl(environment, region);
   const command = (args: string) => `npx picl-idp nodes ${args} --environment ${environment.name}`;
@@ -125,10 +127,27 @@ export function judgeNodes(environment: Environment, region: string, nodes: read
   if (own === undefined) return fault(`${url} is not registered`, `npx picl-idp sync init ${environment.name}`);
   if (own.down) return fault(`${url} is marked down`, `once it works: ${command(`update ${url} --no-down`)}`);
   const regionalUrls = environment.regions.map(({ name }) => syncNodeUrl(environment, name));
-  const former = nodes.find(({ node }) => node !== url && regionalUrls.includes(node))?.node;
+  const declared = syncNodesOf(environment);
+  const declaredUrls = declared.map(({ nodeUrl }) => nodeUrl);
+  const former = nodes.find(({ node }) => !declaredUrls.includes(node) && regionalUrls.includes(node))?.node;
   if (former !== undefined)
     return fault(`${former} is registered, but in no template`, `${command(`drain ${former}`)}, then remove the node`);
   if (nodes.every(({ closed, down, load, capacity }) => closed || down || load >= capacity))
     return fault('no node accepts new users', command(`update ${url} ${own.closed ? '--no-closed' : '--capacity N'}`));
-  return ok(`${url} has ${own.load} users`);
+  const detail = `${url} has ${own.load} users`;
+  const size = declared.find(({ nodeUrl }) => nodeUrl === url);
+  const other = nodes.find(({ node }) => node !== url && declaredUrls.includes(node));
+  if (size === undefined || other === undefined) return ok(detail);
+  if (own.closed)
+    return warning(`${detail}, and is closed to new and evacuated users`, command(`update ${url} --no-closed`));
+  const total = own.load + other.load;
+  const evacuated = `${detail}, and would have ${total} after an evacuation`;
+  if (total > own.capacity)
+    return warning(`${evacuated}, but is limited to ${own.capacity}`, command(`update ${url} --capacity N`));
+  const { heavy, mozilla } = usersPerNodeByPopulation(environment, size);
+  if (total <= heavy) return ok(detail);
+  return warning(
+    `${evacuated}, but fits an estimated ${heavy} heavy or ${mozilla} mozilla users`,
+    `check its CPU metrics, and see npx picl-idp cost ${environment.name} --users ${total}`,
+  );
 }

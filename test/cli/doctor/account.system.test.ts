@@ -157,6 +157,20 @@ test('reports health checks that were left inverted', async () => {
   ]);
 });
 
+test("reports a Sync node's inverted health check", async () => {
+  const healthCheckConfig = { type: 'HTTPS', fullyQualifiedDomainName: 'direct.example.org' };
+  const [sync] = stacksWith({
+    'prod-us-west-2-sync': (stack) => void new CfnHealthCheck(stack, 'Node', { healthCheckConfig }),
+  }) as [AssembledStack];
+  const [HealthCheckId] = await deploy(sync);
+  const client = new Route53Client({ region: REGION });
+  await client.send(new UpdateHealthCheckCommand({ HealthCheckId, Inverted: true }));
+  client.destroy();
+  expect(await found(healthChecksCheck, [sync])).toMatchObject([
+    { subject: 'Sync health check us-west-2', remedy: expect.stringContaining(`${HealthCheckId} --no-inverted`) },
+  ]);
+});
+
 describe('orphaned resources', () => {
   test('reports an orphaned log group or component with the command that deletes it', async () => {
     const [images] = stacksWith({

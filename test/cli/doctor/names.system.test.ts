@@ -130,6 +130,23 @@ describe('name conflicts', () => {
     expect(findings).toMatchObject([{ verdict }]);
   });
 
+  test('a failover record conflicts only with one of the same role', async () => {
+    const recordAs = (Failover: string) => ({
+      Name: `failover.${DOMAIN}`,
+      Type: 'A',
+      Failover,
+      SetIdentifier: Failover,
+    });
+    const ResourceRecordSet = { ...recordAs('SECONDARY'), TTL: 60, ResourceRecords: [{ Value: '192.0.2.1' }] };
+    const ChangeBatch = { Changes: [{ Action: 'CREATE', ResourceRecordSet }] };
+    await call('route53:ChangeResourceRecordSets', { HostedZoneId: ZONE_ID, ChangeBatch });
+    for (const [role, verdict] of Object.entries({ PRIMARY: 'ok', SECONDARY: 'fault' })) {
+      const Properties = { HostedZoneId: ZONE_ID, ...recordAs(role) };
+      const findings = await run(nameConflictsCheck, { Failover: { Type: 'AWS::Route53::RecordSet', Properties } });
+      expect(findings).toMatchObject([{ verdict }]);
+    }
+  });
+
   test("another app's stack with the name of one of ours is a fault", async () => {
     deployed({ Database: 'db-1' });
     expect(await run(nameConflictsCheck, { Vpc: { Type: 'AWS::EC2::VPC' } })).toMatchObject([
