@@ -20,6 +20,7 @@ import { instanceCostLines } from './instance-lines.ts';
 import { type CostLine, mergeLines, monthlyCost, totalMonthlyCost } from './lines.ts';
 import { INTERNET_TIERS, PRICES, UNKNOWN_PRICE } from './prices.ts';
 import { FREE, NOT_PRICED, PRICED, type PricingContext } from './resource-lines.ts';
+import { usersPerNode } from './sync-capacity.ts';
 import {
   accountsRequestRate,
   commandsGb,
@@ -60,7 +61,11 @@ export interface EnvironmentCost {
   readonly users: number;
   /** What is too small for this load. If there is any, the price is that of an environment that cannot serve it. */
   readonly bottlenecks: readonly string[];
-  /** A Sync database that carries this load for less than the declared one. */
+  /** The users that Sync storage serves with all of its nodes, and with one. Other clusters may serve fewer. */
+  readonly syncCapacity:
+    | { readonly nodes: number; readonly usersMax: number; readonly usersMaxWithOneNode: number }
+    | undefined;
+  /** A Sync database that carries this load, even as the only node, for less than the declared one. */
   readonly cheaperSyncDatabase: (SyncDatabase & { readonly savedDollarsAMonth: number }) | undefined;
   /** Resource types that are deliberately left out, with the reason. */
   readonly notPriced: readonly { readonly type: string; readonly count: number; readonly reason: string }[];
@@ -83,7 +88,7 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
   const { loads, requestsPerSecond } = resolveLoads(options, webheads, resources);
   // Each region that serves clients has one Auto Scaling group of webheads (the public API service).
   const servingRegionCount = Math.max(1, webheads.length);
-  const regional = { ...loads.accounts, users: loads.accounts.users / servingRegionCount };
+  const regional = shareOf(loads.accounts, servingRegionCount);
   const publicTraffic = {
     Webhead: estimateTraffic(regional, 'accounts'),
     Tokenserver: estimateTraffic(regional, 'tokens'),
@@ -100,13 +105,15 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
     estimateTraffic(loads.accounts, 'tokens'),
     ...(isBox ? [estimateTraffic(loads.sync, 'storage')] : []),
   );
-  const instanceLines = (group: InstanceGroup) => instanceCostLines(group, { ...loads, accounts: regional });
+  const syncNodeCount = Math.max(1, stacks.filter(({ layer }) => layer === 'sync').length);
+  const nodeLoad = shareOf(loads.sync, syncNodeCount);
+  const instanceLines = (group: InstanceGroup) => instanceCostLines(group, { accounts: regional, sync: nodeLoad });
   const allLines = mergeLines([
     ...groups.filter((group) => !isForSync(group)).flatMap(instanceLines),
     ...resources.filter((entry) => !isForSync(entry)).flatMap((entry) => resourceLines(entry, context)),
     ...[
       ...groups.filter(isForSync).flatMap(instanceLines),
-      ...syncLines(resources.filter(isForSync), loads.sync, traffic.sentGb),
+      ...syncLines(resources.filter(isForSync), nodeLoad, { nodeCount: syncNodeCount, otherSentGb: traffic.sentGb }),
     ].map((line) => ({ ...line, group: SYNC_GROUP })),
     ...boxBackupLines(resources, storedGb(loads.sync)),
     ...publicZoneLines(resources),
@@ -123,8 +130,12 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
     groups: groupLines(lines),
     requestsPerSecond,
     users: loads.accounts.users,
-    bottlenecks: [...instanceBottlenecks(groups, loads), ...storageBottlenecks(resources, loads.sync)],
-    cheaperSyncDatabase: findCheaperSyncDatabase(resources, loads.sync),
+    bottlenecks: [
+      ...instanceBottlenecks(groups, { ...loads, sync: nodeLoad }),
+      ...storageBottlenecks(resources, nodeLoad),
+    ],
+    syncCapacity: findSyncCapacity(groups, resources, loads.sync),
+    cheaperSyncDatabase: findCheaperSyncDatabase(resources, loads.sync, syncNodeCount),
     notPriced,
     unknown: [...unknown, ...unpricedInstances.map(({ what: type, quantity: count }) => ({ type, count }))],
   };
@@ -138,6 +149,10 @@ export function withoutSync(stacks: readonly AssembledStack[]): readonly Assembl
   });
 }
 
+function shareOf(load: Load, parts: number): Load {
+  return { ...load, users: load.users / parts };
+}
+
 function resourceLines(entry: StackResource, context: PricingContext): readonly CostLine[] {
   const { Type: type, Properties: properties = {} } = entry.resource;
   return PRICED[type]?.(properties, entry, context) ?? [];
@@ -149,25 +164,26 @@ function isForSync({ stack, id }: Pick<StackResource, 'stack' | 'id'>): boolean 
 }
 
 /**
- * @param load that of all users, because one region serves them.
+ * @param load that of one node. All nodes have the same size, and are assumed to share the users evenly.
  * @param otherSentGb what the other services send to the internet.
  */
 function syncLines(
   resources: readonly StackResource[],
   load: Load,
-  otherSentGb: number,
+  { nodeCount, otherSentGb }: { nodeCount: number; otherSentGb: number },
 ): readonly Omit<CostLine, 'group'>[] {
   if (resources.length === 0) return [];
   const traffic = estimateTraffic(load, 'storage');
   const { idleTimeoutSeconds } = connectionSettings(resources);
   const context = { traffic, publicTraffic: { Syncstorage: traffic }, idleTimeoutSeconds, backedUpGib: () => 0 };
   const database = declaredSyncDatabase(resources);
+  const databaseLines = database ? syncDatabaseLines(database, load, database.backupDays) : [];
   const others = resources.filter(({ resource }) => !resource.Type.startsWith('AWS::RDS::'));
   return [
     ...others.flatMap((entry) => resourceLines(entry, context)),
-    ...(database ? syncDatabaseLines(database, load, database.backupDays) : []),
-    ...internetLines('to the internet', traffic.sentGb, otherSentGb),
-    { what: 'between zones', quantity: traffic.crossZoneGb, price: PRICES.betweenZones, assumed: true },
+    ...databaseLines.map((line) => ({ ...line, quantity: nodeCount * line.quantity })),
+    ...internetLines('to the internet', nodeCount * traffic.sentGb, otherSentGb),
+    { what: 'between zones', quantity: nodeCount * traffic.crossZoneGb, price: PRICES.betweenZones, assumed: true },
   ];
 }
 
@@ -187,15 +203,29 @@ function storageBottlenecks(resources: readonly StackResource[], load: Load): re
   return volumeGib === undefined ? [] : boxBottlenecks(load, volumeGib);
 }
 
+function findSyncCapacity(
+  groups: readonly InstanceGroup[],
+  resources: readonly StackResource[],
+  { mix }: Load,
+): EnvironmentCost['syncCapacity'] {
+  const nodes = groups.filter(({ role }) => role === 'syncstorage');
+  const [node] = nodes;
+  const mysql = declaredSyncDatabase(resources);
+  if (node === undefined || mysql === undefined) return undefined;
+  const usersMaxWithOneNode = usersPerNode({ ...node, mysql }, mix);
+  return { nodes: nodes.length, usersMax: nodes.length * usersMaxWithOneNode, usersMaxWithOneNode };
+}
+
 function findCheaperSyncDatabase(
   resources: readonly StackResource[],
   load: Load,
+  nodeCount: number,
 ): EnvironmentCost['cheaperSyncDatabase'] {
   const declared = declaredSyncDatabase(resources);
   const cheapest = cheapestSyncDatabase(load);
   if (declared === undefined || cheapest === undefined) return undefined;
   const dollarsOf = (database: SyncDatabase) =>
-    totalMonthlyCost(syncDatabaseLines(database, load, declared.backupDays));
+    nodeCount * totalMonthlyCost(syncDatabaseLines(database, shareOf(load, nodeCount), declared.backupDays));
   const savedDollarsAMonth = Math.round(dollarsOf(declared) - dollarsOf(cheapest));
   return savedDollarsAMonth > 0 ? { ...cheapest, savedDollarsAMonth } : undefined;
 }

@@ -30,11 +30,11 @@ const DOLLARS_WIDTH = 12;
 export function printCost(environment: string, options: CostOptions, output: Output): number {
   const stacks = stacksOf(readAssembly(options.assembly), environment);
   const cost = priceEnvironment(stacks, options);
-  const { users, bottlenecks } = cost;
+  const { users, bottlenecks, syncCapacity } = cost;
   if (options.users !== undefined && bottlenecks.length > 0) {
-    if (options.json) output.log(JSON.stringify({ environment, users, bottlenecks }));
+    if (options.json) output.log(JSON.stringify({ environment, users, bottlenecks, syncCapacity }));
     const heading = `${environment} is too small for ${formatCount(users)} users. To get a price, enlarge it in regions/ and synthesize again:`;
-    output.error([heading, ...bottlenecks].join('\n  '));
+    output.error([heading, ...bottlenecks, ...syncCapacityLines(cost)].join('\n  '));
     return EXIT_FAILURE;
   }
   const sync = syncCost(environment, cost);
@@ -76,6 +76,7 @@ function toJson(cost: EnvironmentCost) {
     requestsPerSecond,
     users: Math.round(users),
     bottlenecks,
+    syncCapacity: cost.syncCapacity,
     cheaperSyncDatabase: cost.cheaperSyncDatabase,
     groups: groups.map(({ group, dollarsAMonth: groupDollars, lines }) => ({
       group,
@@ -105,6 +106,7 @@ function* textLines(
     yield `  $${formatDollars(sync.dollarsAMonth)} for Sync storage, ${verdict} its allowance of $${formatDollars(sync.budgetDollarsAMonth)}`;
     yield `  $${formatDollars(cost.dollarsAMonth - sync.dollarsAMonth)} for everything else`;
   }
+  yield* syncCapacityLines(cost);
   if (cost.cheaperSyncDatabase !== undefined) {
     const { savedDollarsAMonth, ...fields } = cost.cheaperSyncDatabase;
     yield `At this load, these fields in sync.mysql would save $${formatCount(savedDollarsAMonth)}: ${JSON.stringify(fields)}`;
@@ -127,6 +129,17 @@ function* textLines(
   yield '  tax, support and discounts';
   for (const { type, count } of cost.unknown)
     yield `  NO PRICE IS KNOWN for ${count} x ${type}: excluded from the total`;
+}
+
+function* syncCapacityLines({ syncCapacity, users }: EnvironmentCost) {
+  if (syncCapacity === undefined) return;
+  const { nodes, usersMax, usersMaxWithOneNode } = syncCapacity;
+  const fits = `Sync storage fits ${formatCount(usersMax)} users`;
+  yield nodes === 1
+    ? `${fits} on its one node`
+    : `${fits} with both nodes, and ${formatCount(usersMaxWithOneNode)} with one`;
+  if (nodes > 1 && users > usersMaxWithOneNode)
+    yield `WARNING: after an evacuation, one node would be too small for ${formatCount(users)} users`;
 }
 
 function formatUnitPrice({ price, assumed }: CostLine): string {
