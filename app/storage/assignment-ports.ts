@@ -38,7 +38,7 @@ export interface UserLookupResult {
 export interface AssignmentReader {
   /**
    * Reads only the local region, so the result may be stale. That is enough to admit a user, and for rejections that
-   * `decideUser` treats as final.
+   * `decideUser` treats as final. A token server on Cassandra also tries to confirm a user whose node is marked down.
    */
   findUser(user: ServiceUser): Promise<UserLookupResult>;
   ping(): Promise<void>;

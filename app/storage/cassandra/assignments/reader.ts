@@ -1,11 +1,20 @@
-/** Reads which Sync storage node a user is assigned to, from the local Cassandra data center. */
+/**
+ * Reads which Sync storage node a user is assigned to, from the local Cassandra data center. A region that returns from
+ * an outage may have missed an evacuation, so an assignment to a node that is marked down is confirmed globally.
+ */
 
-import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
+import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../../domain/assignments/services.ts';
+import { withTimeout } from '../../../platform/bounded-calls.ts';
 import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
 import type { CassandraClient, NamedValues, Row } from '../client.ts';
 import { resolveAssignment, storedAssignment } from './assignment-row.ts';
 import { createNodeList, type NodeListSnapshot } from './node-list.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
+
+/** Enough for a SERIAL read's round trips between regions. */
+const CONFIRMATION_TIMEOUT_MS = 1000;
+/** Anyone can request a health check, so their cross-region reads are limited. */
+const NODE_REPAIR_INTERVAL_MS = 5000;
 
 interface UserSources {
   readonly read: (cql: string, keys: NamedValues) => Promise<readonly Row[]>;
@@ -34,10 +43,31 @@ export function createCassandraAssignmentReader({
   now: () => number;
 }): AssignmentReader {
   const { nodesOf } = createNodeList({ client, now });
+  const readConfirmed: UserSources['read'] = (cql, keys) =>
+    withTimeout(client.read(cql, keys, { confirmed: 'serial' }), CONFIRMATION_TIMEOUT_MS);
+  let nextRepairAt = 0;
+  /** Cassandra's read repair updates the local replicas, and so the list that this region's dbwriters see too. */
+  const repairNodeList = async () => {
+    if (performance.now() < nextRepairAt) return;
+    nextRepairAt = performance.now() + NODE_REPAIR_INTERVAL_MS;
+    const { nodes } = await nodesOf(SYNC_SERVICE);
+    if (nodes.length > 1)
+      await client.read(ASSIGNMENT_STATEMENTS.readNodes, { service: SYNC_SERVICE }, { confirmed: 'each-quorum' });
+  };
   return {
-    findUser: (user) => findUser(user, { read: client.read, nodesOf }),
-    ping: async () =>
-      void (await client.read(ASSIGNMENT_STATEMENTS.readAssignment, { service: 'none', email: 'none' })),
+    findUser: async (user) => {
+      const local = await findUser(user, { read: client.read, nodesOf });
+      if (!local.user?.hasNode) return local;
+      const { nodes } = await nodesOf(user.service);
+      if (!nodes.some(({ node, down }) => down && node === local.user?.node)) return local;
+      // Tokens must not depend on a global quorum. The client logs why Cassandra is unavailable.
+      return findUser(user, { read: readConfirmed, nodesOf }).catch(() => local);
+    },
+    ping: async () => {
+      await client.read(ASSIGNMENT_STATEMENTS.readAssignment, { service: 'none', email: 'none' });
+      // Health checks reach a returning region before its clients do. They must pass without the other region.
+      repairNodeList().catch(() => undefined);
+    },
     close: () => client.close(),
   };
 }
