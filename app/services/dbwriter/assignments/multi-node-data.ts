@@ -5,7 +5,7 @@
 
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
 import { withTimeout } from '../../../platform/bounded-calls.ts';
-import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
+import type { AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
 import { type StorageClient, sumUsage } from '../../syncstorage/client.ts';
 import { wrongNodeError } from './cleanup.ts';
 import {
@@ -29,7 +29,7 @@ export interface NodeConnection {
 }
 
 export interface MultiNodeOptions {
-  readonly reader: Pick<AssignmentStore, 'findUser' | 'nodesOf'>;
+  readonly reader: Pick<AssignmentStore, 'findUser' | 'confirmedUser' | 'nodesOf'>;
   /** The host in the `UID@HOST` address by which services identify an account. */
   readonly accountsHost: string;
 }
@@ -37,19 +37,31 @@ export interface MultiNodeOptions {
 /** Resolves to undefined or false if the node denies that the users are its own. */
 type NodeCall<Value> = (client: StorageClient, users: AccountUsers) => Promise<Value | undefined>;
 
+interface CallOptions {
+  readonly failedNodes?: Set<ConnectToStorage> | undefined;
+  /** Confirms the assignments globally, and requires a drained user's last node even if it is marked down. */
+  readonly isStrict?: boolean;
+}
+
 /** `measure` and `delete` fail only if one of the account's own nodes does. The purge deletes what others have missed. */
 export function createMultiNodeData(nodes: readonly NodeConnection[], options: MultiNodeOptions): SyncData {
+  const { reader, accountsHost } = options;
+  const confirmedReader = {
+    findUser: (user: ServiceUser) => reader.confirmedUser(user, { clientAddress: user.email }),
+  };
   /** @returns the responses, or undefined without any call if a current user is on an external node */
-  const callNodes = async <Value>(uid: string, call: NodeCall<Value>, failedNodes?: Set<ConnectToStorage>) => {
+  const callNodes = async <Value>(uid: string, call: NodeCall<Value>, { failedNodes, isStrict }: CallOptions) => {
     const [allUsers, records] = await Promise.all([
-      findAccountUsers(uid, options),
-      options.reader.nodesOf(SYNC_SERVICE),
+      findAccountUsers(uid, { reader: isStrict ? confirmedReader : reader, accountsHost }),
+      reader.nodesOf(SYNC_SERVICE),
     ]);
     if (!allUsers.current.every((user) => nodes.some(({ node }) => node === user.node))) return undefined;
     const responses = nodes.map(async ({ node, storage }) => {
       const users = usersOn(node, allUsers);
-      const isUp = records.some((record) => record.node === node && !record.down);
-      if (!isUp && users.current.length === 0) return undefined;
+      const record = records.find((candidate) => candidate.node === node);
+      const needsLastNode = isStrict && users.unassigned.length > 0;
+      const canSkip = record === undefined || (record.down && !needsLastNode);
+      if (canSkip && users.current.length === 0) return undefined;
       const confirmedCall = async (client: StorageClient) => {
         const value = await call(client, users);
         if (!value) throw wrongNodeError(node);
@@ -64,10 +76,10 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
   const revocations = nodes.map((node) => createNodeRevocation(node, options));
   return {
     measure: async (uid, failedNodes) => {
-      const usages = await callNodes(uid, measureOnNode, failedNodes);
+      const usages = await callNodes(uid, measureOnNode, { failedNodes });
       return usages && sumUsage(usages.map((usage) => Object.entries(usage ?? {})));
     },
-    delete: async (uid) => (await callNodes(uid, deleteOnNode)) !== undefined,
+    delete: async (uid) => (await callNodes(uid, deleteOnNode, { isStrict: true })) !== undefined,
     revokeTokens: async (uid, generation) => {
       await Promise.all(revocations.map((revokeTokens) => revokeTokens(uid, generation)));
     },

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { moveUsers } from '../../../../app/cli/assignments/drain.ts';
 import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
 import { metricsOf } from '../../../../app/platform/metrics.ts';
+import { createMultiNodeData } from '../../../../app/services/dbwriter/assignments/multi-node-data.ts';
 import type { ConnectToStorage } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { Store } from '../../../../app/storage/open.ts';
@@ -213,6 +214,22 @@ export function twoNodeCases(open: () => Promise<OpenedStore>): void {
     await markEast({ closed: false });
     expect(await eve.signIn()).toEqual({ node: WEST, uid: moved.uid });
     expect([takeFailures(), await nodesOfNewUsers()]).toEqual([0, [EAST, WEST]]);
+  });
+
+  test("deleting a drained user's data fails while the only copy is on a lost node", async () => {
+    system.routeEastTo(system.west);
+    await markEast({ down: true });
+    await system.drainEast();
+    await expect(system.syncData.delete(eve.accountUid)).rejects.toThrow(StoreUnavailable);
+    system.routeEastTo(system.east);
+    expect([await system.syncData.delete(eve.accountUid), await eve.hasData()]).toEqual([true, false]);
+  });
+
+  test("deleting data fails with the user's node, even if the local replica has no assignment", async () => {
+    const reader = Object.create(store, { findUser: { value: async () => ({ user: undefined }) } });
+    const failedNode = { node: EAST, storage: async () => system.west.clientFor(EAST) };
+    const syncData = createMultiNodeData([failedNode], { reader, accountsHost: 'accounts.example' });
+    await expect(syncData.delete(eve.accountUid)).rejects.toThrow(StoreUnavailable);
   });
 
   test('a drain also moves a user who gets a uid behind its cursor', async () => {
