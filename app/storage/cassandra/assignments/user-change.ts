@@ -3,6 +3,7 @@
  * never orphaned.
  */
 
+import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import { DAY_MS } from '../../../platform/durations.ts';
 import type { ServiceUser } from '../../assignment-ports.ts';
 import { StoreUnavailable } from '../../errors.ts';
@@ -63,7 +64,9 @@ export async function changeAssignment(
     // Queue the purge first. In the other order, a crash between the two writes would leave the data on the node
     // forever.
     const isLeavingNode = hasAbandonedUid(changed, stored.uid) && !hasAbandonedUid(stored, stored.uid);
-    if (isLeavingNode) await queueForPurge(context, user, stored);
+    // The sweep may have passed an unassigned user's uid while the account existed, so retiring queues it again.
+    const isRetiring = changed.generation === RETIRED_GENERATION && stored.generation !== RETIRED_GENERATION;
+    if (isLeavingNode || isRetiring) await writePurgeEntry(context, user, stored);
     const next = { ...changed, changeId: context.newId() };
     if (!(await replaceAssignment(context, user, { seenId: stored.changeId, next }))) continue;
     if (isLeavingNode) await context.slots.release({ service: user.service, node: stored.node });
@@ -73,14 +76,17 @@ export async function changeAssignment(
 }
 
 /** Queues a user's data for purging. The purge rechecks the assignment before it deletes anything. */
-export async function queueForPurge(
+export async function queueForPurge(context: StoreContext, user: ServiceUser, stored: StoredAssignment): Promise<void> {
+  // An abandoned uid was already queued by the change that abandoned it.
+  if (!hasAbandonedUid(stored, stored.uid)) await writePurgeEntry(context, user, stored);
+}
+
+async function writePurgeEntry(
   { client, now }: StoreContext,
   { service, email }: ServiceUser,
   stored: StoredAssignment,
 ): Promise<void> {
   const { uid } = stored;
-  // An abandoned uid was already queued by the change that abandoned it.
-  if (hasAbandonedUid(stored, uid)) return;
   const queuedAt = now();
   const day = Math.floor(queuedAt / DAY_MS);
   const cursor = `${cursorAt(queuedAt)}-${uid}`;

@@ -93,6 +93,14 @@ export function credentialOperationsIn(
       await lock();
       const uids = await findNewestUids(transaction, email);
       if (uids.length === 0) return 'unknown-user';
+      // The sweep may have passed an unassigned user's uid while the account existed, so queue it again.
+      await transaction
+        .updateTable('users')
+        .set({ replaced_at: now })
+        .where('uid', 'in', uids)
+        .where('replaced_at', '<', now)
+        .where('generation', '<', RETIRED_GENERATION)
+        .execute();
       await transaction.updateTable('users').set({ generation: RETIRED_GENERATION }).where('uid', 'in', uids).execute();
       await releaseAssignments(transaction, { uids, leftAt: now });
       return 'retired';

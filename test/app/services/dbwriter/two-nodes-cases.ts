@@ -232,6 +232,17 @@ export function twoNodeCases(open: () => Promise<OpenedStore>): void {
     await expect(syncData.delete(eve.accountUid)).rejects.toThrow(StoreUnavailable);
   });
 
+  test('an account that is deleted after its drain was swept loses its data on both nodes', async () => {
+    const orphan = system.west.recordOf(eve.uid + 1000, eve.email);
+    await orphan.upload();
+    await system.drainEast();
+    await runAfter(HOUR_MS);
+    expect(await haveData(eve, orphan)).toEqual([true, true]);
+    await eve.deleteAccount();
+    await runAfter(2 * HOUR_MS);
+    expect(await haveData(eve, orphan, wes)).toEqual([false, false, true]);
+  });
+
   test('a drain also moves a user who gets a uid behind its cursor', async () => {
     let lateUid: number | undefined;
     const unassignNode: typeof system.operator.unassignNode = async (input) => {
