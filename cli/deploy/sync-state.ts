@@ -44,8 +44,9 @@ export async function surveySync(
     const { schema, isReachable } = await observeSchema(context, recorded.schema, node.region);
     syncNodes[node.url] = { ...recorded, schema };
     // `sync migrate` also applies a release's privileges. It connects through a storage instance, so it must not block
-    // the release that repairs those, unless that release is known to need it.
-    if (isReachable || isBehind) syncNodesToMigrate.push(node);
+    // the release that repairs those, unless that release is known to need it. The commands of `--plan` keep it,
+    // because a plan may be made without access to tunnels.
+    if (isReachable || isBehind || context.options.plan) syncNodesToMigrate.push(node);
   }
   const syncNodesToInit = nodes.filter(({ url }) => syncNodes[url]?.registration !== 'done');
   return { syncNodes, syncNodesToInit, syncNodesToMigrate };

@@ -88,7 +88,9 @@ async function deployPipelines(root: string, regions: readonly string[] | undefi
     const { succeeded, messages } = runApp(root, assembly, { [BEFORE_BAKE_VARIABLE]: 'all' });
     if (!succeeded) throw new Error(`the templates could not be synthesized:\n${messages}`);
     const stacks = locations.map(({ region }) => `release-${region}`);
-    await runCdk(['deploy', '--app', assembly, '--exclusively', ...stacks, '--require-approval', 'never'], printLine);
+    // Without `--tags`, the tags in `cdk.json` would replace those of the stacks.
+    const options = ['--require-approval', 'never', '--tags', ''];
+    await runCdk(['deploy', '--app', assembly, '--exclusively', ...stacks, ...options], printLine);
   } finally {
     rmSync(assembly, { recursive: true, force: true });
   }

@@ -64,10 +64,14 @@ export function createStackQueue(input: PlanInput): StackQueue {
       [...pending].filter((stack) => !isRemoved(stack) && matches(stack)),
       dependenciesOf,
     );
+  // The options turn off the approval, and a wildcard could also match stacks that an adopter has added to the app.
+  const wildcardScope = cdkOptions.length === 0 ? after : [];
   const deployStep = (stacks: readonly AssembledStack[]): Step => ({
     title: `deploy ${describeStacks(stacks)}`,
     minutes: longestChainMinutes(stacks, (name) => named(name, existing) !== undefined),
-    commands: waveCommands({ act: 'deploy', stacks }, after).map((command) => [command, ...cdkOptions].join(' ')),
+    commands: waveCommands({ act: 'deploy', stacks }, wildcardScope).map((command) =>
+      [command, ...cdkOptions].join(' '),
+    ),
     action: { kind: 'deploy', stacks },
   });
   /** One `cdk deploy` orders its stacks by dependency, so only a removed export needs another step. */

@@ -26,8 +26,15 @@ test.each([
   ['an unfinished migration is not skipped', OLDER, MIGRATING, false, ['migrate']],
 ])('%s', async (_, deployed, value, isReachable, expected) => {
   const readSchema = async () => (isReachable ? syncSchema : Promise.reject(new Error('no tunnel')));
-  const context = { services: { readSchema }, reporter: { log: () => undefined } } as unknown as Context;
+  const context = { options: {}, services: { readSchema }, reporter: { log: () => undefined } } as unknown as Context;
   const state = { deployed, record: { value } } as unknown as AccountState;
   const { syncNodesToInit, syncNodesToMigrate } = await surveySync(context, state, PROD);
   expect([syncNodesToInit[0] && 'init', syncNodesToMigrate[0] && 'migrate'].filter(Boolean)).toEqual(expected);
+});
+
+test('the commands of --plan include the migration of an unreachable database', async () => {
+  const services = { readSchema: () => Promise.reject(new Error('no tunnel')) };
+  const context = { options: { plan: true }, services, reporter: { log: () => undefined } } as unknown as Context;
+  const state = { deployed: OLDER, record: { value: {} } } as unknown as AccountState;
+  expect((await surveySync(context, state, PROD)).syncNodesToMigrate).toMatchObject([{ region: 'us-east-1' }]);
 });
