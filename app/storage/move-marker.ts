@@ -10,6 +10,8 @@ export const MARKER_KEY = 'store-move';
 /** The number of a pseudo-migration in a closed store. Older releases reject the store because they do not know it. */
 export const MARKER_MIGRATION = 9999;
 
+type RegisteredNode = Omit<NodeRecord, 'load'> & { readonly service: string };
+
 export interface MoveMarker {
   /** The same in the source and the target of one move. */
   readonly id: string;
@@ -24,7 +26,9 @@ export interface MoveMarker {
   /** Where the copy of the Sync data continues. */
   readonly syncProgress?: MoveMarker['progress'];
   /** The target's own storage node, which stays registered although the target is cleared. */
-  readonly syncNode?: Omit<NodeRecord, 'load'> & { readonly service: string };
+  readonly syncNode?: RegisteredNode;
+  /** The target's other nodes, which also stay registered, but get no copied data. */
+  readonly otherSyncNodes?: readonly RegisteredNode[];
   /** Identifies the state of the source's Sync data when the copy began. */
   readonly syncVersion?: string;
   /** The marker that the target had from an earlier move. An undo restores it. */

@@ -95,7 +95,7 @@ async function removeCopy(
   }
   await reopenSource();
   if (hasCopied) await target.clear();
-  await sync?.restoreNode(closed);
+  await sync?.restoreNodes(closed);
   await target.setMarker(copy.previous);
 }
 
@@ -119,7 +119,7 @@ async function startMarker(found: MoveMarker | undefined, options: MoveOptions):
   // Two stores that allocate uids on one node would give different users the same uid.
   else if (sync?.isKnownToSource === false && !overwriteSync)
     throw new Error(
-      `the accounts that were moved to ${found.peer} may still sync with ${sync.node}: drain and remove that node there, then pass --overwrite-sync to erase their data on it`,
+      `the accounts that were moved to ${found.peer} may still sync with ${sync.nodes.join(' or ')}: drain and remove each such node there, then pass --overwrite-sync to erase their data on it`,
     );
   return { id: randomUUID(), state: 'reserved', peer: source.name, startedAt: now(), previous: found };
 }
@@ -127,7 +127,7 @@ async function startMarker(found: MoveMarker | undefined, options: MoveOptions):
 /** Closes and clears the target, and pauses the source. */
 async function prepare(reserved: MoveMarker, options: MoveOptions): Promise<MoveMarker> {
   const { source, target, sync, onProgress } = options;
-  const marker = { ...reserved, syncNode: await sync?.nodeOf(reserved), syncVersion: sync?.version };
+  const marker = { ...reserved, ...(await sync?.nodesOf(reserved)), syncVersion: sync?.version };
   onProgress({ step: 'prepare' });
   await target.setMarker(marker);
   await target.settle();
@@ -177,19 +177,19 @@ async function completeTarget({ source, target, accountsHost }: MoveOptions): Pr
   for (const service of Object.keys(SERVICE_PATTERNS)) await target.assignments.recountNodes({ service });
 }
 
-/** @param ownNode retired users do not count if they have data only on this node. Every smoke test leaves one. */
-export async function isEmpty(store: MovableStore, ownNode?: string): Promise<boolean> {
+/** @param ownNodes retired users do not count if they have data only on these nodes. Every smoke test leaves one. */
+export async function isEmpty(store: MovableStore, ownNodes?: readonly string[]): Promise<boolean> {
   const isLeftover = ({ current, left }: Records['users']) =>
-    ownNode !== undefined &&
+    ownNodes !== undefined &&
     current.generation === RETIRED_GENERATION &&
-    [current, ...left].every(({ node }) => node === '' || node === ownNode);
+    [current, ...left].every(({ node }) => node === '' || ownNodes.includes(node));
   for await (const { records } of pagesOf(store, 'accounts')) if (records.length > 0) return false;
   for await (const { records } of pagesOf(store, 'users')) if (!records.every(isLeftover)) return false;
   return true;
 }
 
 async function assertEmpty({ target, sync }: MoveOptions): Promise<void> {
-  if (!(await isEmpty(target, sync?.node)))
+  if (!(await isEmpty(target, sync?.nodes)))
     throw new Error(`${target.name} is not empty: it has accounts or Sync users, and two stores cannot be merged`);
 }
 

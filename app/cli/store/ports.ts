@@ -54,16 +54,16 @@ export interface MovableStore extends ExportPort, ImportPort {
 
 /** The additional steps for a target that has its own Sync storage. All are idempotent. */
 export interface SyncMove {
-  /** The URL of the target's storage node. */
-  readonly node: string;
-  /** Whether the source lists that node, as it does if its accounts came from the target. */
+  /** The URLs of the target's storage nodes. A box's data goes to the first. */
+  readonly nodes: readonly string[];
+  /** Whether the source lists one of them, as it does if its accounts came from the target. */
   readonly isKnownToSource: boolean;
   /** Changes whenever the source's Sync data does. */
   readonly version: string;
   /** Estimates how much Sync data passes through an SSM tunnel. */
   tunneledBytes(): number;
-  /** Returns the target's node as it was before the move. @throws Error if it is not registered. */
-  nodeOf(marker: MoveMarker): Promise<Records['nodes']>;
+  /** Returns the target's nodes as they were before the move. @throws Error if the first is not registered. */
+  nodesOf(marker: MoveMarker): Promise<Pick<MoveMarker, 'syncNode' | 'otherSyncNodes'>>;
   /** Deletes the data and revokes the tokens of the target's users, because the source may use the same uids. */
   eraseTargetUsers(): Promise<void>;
   /** Returns a view of the source in which the target's node replaces the box's node. */
@@ -71,8 +71,8 @@ export interface SyncMove {
   /** Stores its position in the target's marker. @throws Error if the copy differs. */
   copyAndVerify(marker: MoveMarker, onProgress: (progress: Progress) => void): Promise<Totals>;
   eraseCopy(): Promise<void>;
-  /** Registers the target's node again after an undo. */
-  restoreNode(marker: MoveMarker): Promise<void>;
+  /** Registers the target's nodes again after an undo. */
+  restoreNodes(marker: MoveMarker): Promise<void>;
 }
 
 /** Large enough to hide round trips. Messages have long payloads, and a page must fit into one MySQL packet. */

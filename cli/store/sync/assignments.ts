@@ -10,6 +10,8 @@ interface Relocation {
   readonly addresses: readonly string[];
   /** The target's node, as it was registered before the move. */
   readonly registered: StorageNode;
+  /** The target's other nodes, which get none of the box's users. */
+  readonly alsoRegistered: readonly StorageNode[];
   /** When the move started, in epoch ms. */
   readonly startedAt: number;
 }
@@ -28,15 +30,16 @@ export async function* placementsOf(store: ExportPort): AsyncGenerator<readonly 
 
 /** Returns a view of the source in which the target's node replaces the box's node. Every run gets the same view. */
 export async function relocate(source: ExportPort, relocation: Relocation): Promise<ExportPort> {
-  const { addresses, registered, startedAt } = relocation;
+  const { addresses, registered, alsoRegistered, startedAt } = relocation;
   const sourceNodes = await listNodes(source);
   const boxNodes = sourceNodes.filter(({ node }) => addresses.includes(node));
   const otherNodes = sourceNodes.filter(({ node }) => !addresses.includes(node));
   // Accounts that once left this environment still use its node. Otherwise the node starts anew, which also makes
   // dbwriters on Cassandra discard their reserved uids.
-  const listed = otherNodes.find(({ node }) => node === registered.node);
-  const targetNode = listed ?? { ...registered, revokedAt: startedAt };
-  const nodes = listed === undefined ? [...otherNodes, targetNode] : otherNodes;
+  const afterMove = (own: StorageNode) =>
+    otherNodes.find(({ node }) => node === own.node) ?? { ...own, revokedAt: startedAt };
+  const targetNode = afterMove(registered);
+  const nodes = [...new Set([...otherNodes, targetNode, ...alsoRegistered.map(afterMove)])];
 
   const movePlacement = (data: Placement) =>
     addresses.includes(data.node) ? { ...data, node: targetNode.node } : data;

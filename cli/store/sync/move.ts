@@ -29,6 +29,8 @@ interface SyncMoveOptions {
   readonly isTunneled?: boolean;
   /** The URL of the target's storage node. */
   readonly node: string;
+  /** The databases of the target's other nodes, by node URL. They get no copied data. @default - none */
+  readonly otherNodes?: ReadonlyMap<string, SqlConnection>;
   readonly quotaMiB: number;
   readonly now: () => number;
   readonly onNotice: (text: string) => void;
@@ -41,33 +43,44 @@ interface CopyContext extends SyncMoveOptions {
 
 export async function openSyncMove(options: SyncMoveOptions, cleanup: AsyncDisposableStack): Promise<SyncMove> {
   const { source, target, connection, node, quotaMiB, now, onNotice } = options;
-  await assertRecordsDatabase(connection.database);
+  const connections = new Map([[node, connection], ...(options.otherNodes ?? [])]);
+  for (const { database } of connections.values()) await assertRecordsDatabase(database);
   const box = openSyncExport(options.recordsFile, cleanup);
-  const findNode = async () => (await listNodes(target)).find((listed) => listed.node === node);
-  const nodeOf = async (marker: MoveMarker) => {
-    const registered = marker.syncNode ?? (await findNode());
-    if (registered !== undefined) return registered;
+  const nodesOf = async (marker: MoveMarker) => {
+    const own = (await listNodes(target)).filter((listed) => connections.has(listed.node));
+    const syncNode = marker.syncNode ?? own.find((listed) => listed.node === node);
+    const otherSyncNodes = marker.otherSyncNodes ?? own.filter((listed) => listed.node !== node);
+    if (syncNode !== undefined) return { syncNode, otherSyncNodes };
     throw new Error(`${node} is not a storage node of ${target.name}: run picl-idp sync init ENV`);
   };
   const selectUids = async () => {
     for await (const placements of placementsOf(source))
       for (const data of placements) if (box.addresses.includes(data.node)) box.select(data.uid);
   };
-  const erase = (users: readonly { readonly uid: number }[], revokedBefore: number) => {
+  const erase = (database: SqlConnection, users: readonly { readonly uid: number }[], revokedBefore: number) => {
     const rows = users.map(({ uid }) => ({ uid, modified: 0, revokedAt: 0, revokedBefore, owner: null }));
-    return writeRows(connection, 'uids', rows);
+    return writeRows(database, 'uids', rows);
   };
   return {
-    node,
+    nodes: [...connections.keys()],
     version: box.version,
-    isKnownToSource: (await listNodes(source)).some((listed) => listed.node === node),
-    nodeOf,
+    isKnownToSource: (await listNodes(source)).some((listed) => connections.has(listed.node)),
+    nodesOf,
     tunneledBytes: () => (options.isTunneled ? box.estimateBytes() : 0),
     eraseTargetUsers: async () => {
-      for await (const placements of placementsOf(target)) await erase(placements, now());
+      for await (const placements of placementsOf(target))
+        for (const database of connections.values()) await erase(database, placements, now());
     },
-    relocate: async (marker) =>
-      relocate(source, { addresses: box.addresses, registered: await nodeOf(marker), startedAt: marker.startedAt }),
+    relocate: async (marker) => {
+      const { syncNode, otherSyncNodes } = await nodesOf(marker);
+      const { startedAt } = marker;
+      return relocate(source, {
+        addresses: box.addresses,
+        registered: syncNode,
+        alsoRegistered: otherSyncNodes,
+        startedAt,
+      });
+    },
     copyAndVerify: async (marker, onProgress) => {
       await selectUids();
       const overQuota = box.countUidsOver(quotaMiB * MIB);
@@ -82,12 +95,14 @@ export async function openSyncMove(options: SyncMoveOptions, cleanup: AsyncDispo
     },
     eraseCopy: async () => {
       await selectUids();
-      for (const { rows } of box.pages('uids')) await erase(rows, 0);
+      for (const { rows } of box.pages('uids')) await erase(connection, rows, 0);
     },
-    restoreNode: async (marker) => {
-      const { syncNode } = marker;
+    restoreNodes: async (marker) => {
+      const { syncNode, otherSyncNodes = [] } = marker;
       if (syncNode === undefined) return;
-      if ((await findNode()) === undefined) await target.write('nodes', [syncNode], marker);
+      const urls = (await listNodes(target)).map((listed) => listed.node);
+      const missing = [syncNode, ...otherSyncNodes].filter((own) => !urls.includes(own.node));
+      if (missing.length > 0) await target.write('nodes', missing, marker);
       await target.assignments.recountNodes({ service: syncNode.service });
     },
   };

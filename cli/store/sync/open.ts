@@ -1,11 +1,12 @@
-/** Decides what a move does with the Sync data, and connects to the target's Sync database. */
+/** Decides what a move does with the Sync data, and connects to the target's Sync databases. */
 
 import type { MoveEnds, OpenOptions, StoreName } from '../../../app/cli/store/open.ts';
 import type { SyncMove } from '../../../app/cli/store/ports.ts';
 import { MYSQL_QUOTA_MIB } from '../../../app/services/syncstorage/limits.ts';
-import { syncOf } from '../../../regions/derived.ts';
+import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import { syncNodesOf } from '../../../regions/derived.ts';
 import { logInToWriter } from '../../mysql/aurora/setup.ts';
-import { reachSyncDatabase } from '../../mysql/sync/connect.ts';
+import { connectToSyncDatabase, reachSyncDatabase } from '../../mysql/sync/connect.ts';
 import { loadEnvironment } from '../../project/environments.ts';
 import { openSyncMove } from './move.ts';
 
@@ -17,18 +18,21 @@ export async function openSync(
   const entering = syncStorageOf(to);
   // Both stores of an environment use the same Sync database.
   if (leaving?.environment.name === entering?.environment.name) return undefined;
-  if (leaving !== undefined)
-    onNotice(`The Sync data stays on ${leaving.node}: keep that node running until you have drained it.`);
+  for (const { nodeUrl } of leaving?.nodes ?? [])
+    onNotice(`The Sync data stays on ${nodeUrl}: keep that node running until you have drained it.`);
   if (entering === undefined) return undefined;
   const isFromBox = from.kind !== 'env';
   if (isFromBox && data === undefined) throw new Error('--data is missing: name the box that has the Sync data');
   const { environment, node, quotaMiB } = entering;
   const database = await reachSyncDatabase(environment, cleanup);
   const connection = await logInToWriter(database, cleanup);
+  const otherNodes = new Map<string, SqlConnection>();
+  for (const { nodeUrl, region } of entering.nodes.slice(1))
+    otherNodes.set(nodeUrl, await connectToSyncDatabase(environment, cleanup, region.name));
   const recordsFile = isFromBox ? data?.recordsFile : undefined;
   const { isTunneled } = database;
   return openSyncMove(
-    { source, target, recordsFile, connection, isTunneled, node, quotaMiB, now: Date.now, onNotice },
+    { source, target, recordsFile, connection, isTunneled, node, otherNodes, quotaMiB, now: Date.now, onNotice },
     cleanup,
   );
 }
@@ -36,7 +40,8 @@ export async function openSync(
 function syncStorageOf({ kind, argument }: StoreName) {
   if (kind !== 'env') return undefined;
   const environment = loadEnvironment(argument);
-  const sync = syncOf(environment);
+  const nodes = syncNodesOf(environment);
+  const [sync] = nodes;
   if (sync === undefined) return undefined;
-  return { environment, node: sync.nodeUrl, quotaMiB: sync.quotaMiB ?? MYSQL_QUOTA_MIB };
+  return { environment, nodes, node: sync.nodeUrl, quotaMiB: sync.quotaMiB ?? MYSQL_QUOTA_MIB };
 }

@@ -43,6 +43,7 @@ const openSync: CheckoutStores['openSync'] = async (...args) =>
 const CLUSTER_NODE = syncNodeUrl(fixtureEnvironment('prod'), 'us-east-1');
 const EXTERNAL_NODE = 'https://external.example.org';
 const { server, sql, settings } = useMysqlRecords();
+const second = useMysqlRecords();
 const clock = { ms: 0 };
 const now = () => clock.ms;
 const notices: string[] = [];
@@ -142,10 +143,10 @@ async function observe({ user }: Pick<typeof cluster, 'user'>, uids = [ANA, FORM
   return responses;
 }
 
-function run(box: Box, to: TestStore, options: Partial<MoveOptions> | 'undo' = {}) {
+function run(box: Box, to: TestStore, options: Partial<MoveOptions> | 'undo' = {}, otherNodes = new Map()) {
   return withBoth([box, to], async (source, target) => {
     await using cleanup = new AsyncDisposableStack();
-    const storage = { connection: server().operator, node: CLUSTER_NODE, quotaMiB: 1, now, onNotice };
+    const storage = { connection: server().operator, node: CLUSTER_NODE, otherNodes, quotaMiB: 1, now, onNotice };
     const sync = await openSyncMove({ ...storage, source, target, recordsFile: box.recordsFile }, cleanup);
     if (options === 'undo') return await undoMove(source, target, sync);
     const defaults = { open: true, overwrite: false, accountsHost: HOST, now, onProgress: () => undefined };
@@ -319,6 +320,33 @@ test("other accounts replace the Sync data of the cluster's former users only on
   await expect(run(other, target, { overwrite: true })).rejects.toThrow('pass --overwrite-sync');
   await run(other, target, { overwrite: true, overwriteSync: true });
   expect((await cluster.user(uid)('GET', '/info/collections')).json).toEqual({});
+});
+
+test("a second node stays registered through an undo and a move, and loses its smoke test's data", async () => {
+  const node = syncNodeUrl(fixtureEnvironment('prod'), 'us-west-2');
+  const otherNodes = new Map([[node, second.server().operator]]);
+  const box = await createBox();
+  const target = await deploy();
+  const options = { settings: second.settings(), address: NODE, quotaBytes: undefined, log: SILENT };
+  await using cleanup = new AsyncDisposableStack();
+  const other = serveStore(await openMysqlRecords({ ...options, now: () => toSyncTime(clock.ms) }), clock, {});
+  cleanup.defer(other.close);
+  const smokeUser = await asDbwriter(target, async (store) => {
+    await store.addNode(SYNC_SERVICE, { node, capacity: 7000 });
+    const uid = await assignUser(store, 'smoke-west', { node });
+    await store.retireUser('smoke-west');
+    return other.user(uid);
+  });
+  await put(smokeUser, 'smoke/record');
+  await expect(run(box, target, crashAt('copy', 'uids'), otherNodes)).rejects.toThrow('crash');
+  await run(box, target, 'undo', otherNodes);
+  await run(box, target, {}, otherNodes);
+  expect((await smokeUser('GET', '/info/collections')).json).toEqual({});
+  expect(await asDbwriter(target, (store) => store.nodesOf(SYNC_SERVICE))).toMatchObject([
+    { node: EXTERNAL_NODE, load: 1 },
+    { node: CLUSTER_NODE, load: 2 },
+    { node, capacity: 7000, load: 0 },
+  ]);
 });
 
 test('Sync data stays where it is in a move within an environment, or out of it', async () => {
