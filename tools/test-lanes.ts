@@ -61,6 +61,7 @@ export const NOT_QUICK = {
     'test/cli/review/changes.test.ts',
     'test/cli/review/operator-steps.test.ts',
     'test/docs/cdk-deploy.test.ts',
+    'test/cli/sync-capacity.test.ts',
     'test/lib/cdk/library.test.ts',
     'test/lib/image/not-baked.test.ts',
     'test/lib/logs/engine-version.test.ts',

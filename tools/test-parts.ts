@@ -52,7 +52,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/cli/mysql/aurora.system.test.ts',
       'test/cli/mysql/rebuild.system.test.ts',
       'test/cli/mysql/region.system.test.ts',
-      'test/cli/mysql/sync.system.test.ts',
+      'test/cli/mysql/{sync,sync-nodes}.system.test.ts',
       'test/cli/deploy/sync-plan.system.test.ts',
     ],
     arm64: ['test/e2e/first-boot/arm64.system.test.ts'],
