@@ -29,7 +29,7 @@ test('removing the field afterwards is refused as a downgrade', () => {
 test('a rollback keeps the upgraded domain', () => {
   const target = { stacks: DEFAULT, schema: { cassandra: 1 } };
   const versions = { applied: 1, required: 1 };
-  const plan = planRollback(UPGRADED, target, { store: 'cassandra', ...versions }, { store: 'sync', ...versions });
+  const plan = planRollback(UPGRADED, target, { store: 'cassandra', ...versions }, { schemas: [], registered: [] });
   expect(plan).toEqual({ stacks: [], obstacles: [] });
 });
 
