@@ -58,6 +58,7 @@ export const NOT_QUICK = {
     'test/app/storage/credentials.test.ts',
     // These synthesize or compare many versions of an environment.
     'test/cli/cost-table.test.ts',
+    'test/cli/deploy/two-nodes.test.ts',
     'test/cli/review/changes.test.ts',
     'test/cli/review/operator-steps.test.ts',
     'test/docs/cdk-deploy.test.ts',

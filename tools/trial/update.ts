@@ -112,7 +112,7 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   'AWS::EC2::SecurityGroupEgress': { allowed: ['Description'], replacedBy: 'others' },
   'AWS::EC2::VPCEndpoint': { allowed: ['PolicyDocument', 'SubnetIds'] },
   'AWS::Route53::RecordSet': {
-    allowed: ['TTL'],
+    allowed: ['TTL', 'AliasTarget'],
     apply: async ({ call }, { physicalId, attributes }, declared) => {
       await call('route53:ChangeResourceRecordSets', recordChange('UPSERT', declared));
       return { physicalId, attributes };
