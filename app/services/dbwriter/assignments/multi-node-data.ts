@@ -39,8 +39,11 @@ type NodeCall<Value> = (client: StorageClient, users: AccountUsers) => Promise<V
 
 interface CallOptions {
   readonly failedNodes?: Set<ConnectToStorage> | undefined;
-  /** Confirms the assignments globally, and requires a drained user's last node even if it is marked down. */
-  readonly isStrict?: boolean;
+  /**
+   * A deletion must not miss the only copy. So it confirms the assignments globally, and requires a drained user's
+   * last node even if that is marked down.
+   */
+  readonly isDeletion?: boolean;
 }
 
 /** `measure` and `delete` fail only if one of the account's own nodes does. The purge deletes what others have missed. */
@@ -50,24 +53,24 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
     findUser: (user: ServiceUser) => reader.confirmedUser(user, { clientAddress: user.email }),
   };
   /** @returns the responses, or undefined without any call if a current user is on an external node */
-  const callNodes = async <Value>(uid: string, call: NodeCall<Value>, { failedNodes, isStrict }: CallOptions) => {
+  const callNodes = async <Value>(uid: string, call: NodeCall<Value>, { failedNodes, isDeletion }: CallOptions) => {
     const [allUsers, records] = await Promise.all([
-      findAccountUsers(uid, { reader: isStrict ? confirmedReader : reader, accountsHost }),
+      findAccountUsers(uid, { reader: isDeletion ? confirmedReader : reader, accountsHost }),
       reader.nodesOf(SYNC_SERVICE),
     ]);
     if (!allUsers.current.every((user) => nodes.some(({ node }) => node === user.node))) return undefined;
     const responses = nodes.map(async ({ node, storage }) => {
       const users = usersOn(node, allUsers);
       const record = records.find((candidate) => candidate.node === node);
-      const needsLastNode = isStrict && users.unassigned.length > 0;
+      const needsLastNode = isDeletion && users.unassigned.length > 0;
       const canSkip = record === undefined || (record.down && !needsLastNode);
       if (canSkip && users.current.length === 0) return undefined;
-      const confirmedCall = async (client: StorageClient) => {
+      const callOrThrow = async (client: StorageClient) => {
         const value = await call(client, users);
         if (!value) throw wrongNodeError(node);
         return value;
       };
-      const response = callNode(storage, confirmedCall, failedNodes);
+      const response = callNode(storage, callOrThrow, failedNodes);
       const isOwnNode = users.current.length > 0 || users.unassigned.length > 0;
       return isOwnNode ? response : withTimeout(response, OTHER_NODE_WAIT_MS).catch(() => undefined);
     });
@@ -79,7 +82,7 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
       const usages = await callNodes(uid, measureOnNode, { failedNodes });
       return usages && sumUsage(usages.map((usage) => Object.entries(usage ?? {})));
     },
-    delete: async (uid) => (await callNodes(uid, deleteOnNode, { isStrict: true })) !== undefined,
+    delete: async (uid) => (await callNodes(uid, deleteOnNode, { isDeletion: true })) !== undefined,
     revokeTokens: async (uid, generation) => {
       await Promise.all(revocations.map((revokeTokens) => revokeTokens(uid, generation)));
     },
