@@ -38,14 +38,6 @@ afterAll(async () => {
 const followRunbook = (heading: string, writer: string, options = '') =>
   inOperatorShell(rehearsal, `E=mysqltest W=${writer}\n${documentedCommands(`#### ${heading}`)[0]} ${options}`);
 
-/** Counts the rows of `storeRecord` in the Sync database, because a deleted user can no longer ask the service. */
-async function countRecords({ email }: SyncingUser): Promise<number> {
-  const program = [process.execPath, 'test/e2e/rehearsals/mysql/count-records.ts', 'mysqltest', email];
-  const { code, stdout, stderr } = await rehearsal.exec('operator', ...program);
-  if (code !== 0) throw new Error(stderr);
-  return JSON.parse(stdout);
-}
-
 flowCases(() => rehearsal);
 badReleaseCases(() => rehearsal);
 
@@ -68,7 +60,7 @@ test('`accounts list` shows the storage that each user occupies', async () => {
 test('a user stores a record, and deletes the account in the second region', async () => {
   deletedUser = await clients.signUp(SECOND_REGION);
   await clients.storeRecord(SECOND_REGION, deletedUser);
-  expect(await countRecords(deletedUser)).toBe(1);
+  expect(await clients.countRecords(deletedUser)).toBe(1);
   await clients.deleteAccount(SECOND_REGION, deletedUser);
 });
 
@@ -94,8 +86,8 @@ test('the Firefoxes also sync after a storage instance is killed, and the instan
 
 // The deletion takes about two minutes, during which the tests above run.
 test("the deleted account's Sync data is deleted, and no other user's", async () => {
-  await eventually(async () => expect(await countRecords(deletedUser)).toBe(0), RETRIES);
-  expect(await countRecords(users[0] as SyncingUser)).toBe(1);
+  await eventually(async () => expect(await clients.countRecords(deletedUser)).toBe(0), RETRIES);
+  expect(await clients.countRecords(users[0] as SyncingUser)).toBe(1);
 });
 
 test('without the primary region, users get Sync tokens but cannot sign in', async () => {

@@ -22,6 +22,7 @@ interface DeviceOptions {
   readonly accountsUrl: string;
   readonly region: string;
   readonly user: Credentials;
+  readonly preferences?: Readonly<Record<string, string>>;
 }
 
 /** Starts Firefox with a new profile, signs in and syncs. */
@@ -48,12 +49,13 @@ export function expectSynced(site: string, { from, to }: Record<'from' | 'to', D
   }, RETRIES);
 }
 
-function launch(rehearsal: TestRehearsal, { accountsUrl, region }: DeviceOptions): Device {
+function launch(rehearsal: TestRehearsal, { accountsUrl, region, preferences = {} }: DeviceOptions): Device {
   const child = rehearsal.begin(
     'client',
     process.execPath,
     resolve('test/e2e/rehearsals/mysql/firefox.ts'),
     accountsUrl,
+    JSON.stringify(preferences),
   );
   const stderr = text(child.stderr);
   const closed = once(child, 'close');

@@ -1,6 +1,7 @@
 /**
- * Drives a Firefox from a process inside a rehearsal's sandbox: `firefox.ts ACCOUNTS_URL`. Each line of standard input
- * is a JSON array with an action and its arguments, and gets one line of JSON in response. Firefox quits when the input ends.
+ * Drives a Firefox from a process inside a rehearsal's sandbox: `firefox.ts ACCOUNTS_URL PREFERENCES_JSON`. Each line of
+ * standard input is a JSON array with an action and its arguments, and gets one line of JSON in response. Firefox quits
+ * when the input ends.
  */
 
 import { readFileSync } from 'node:fs';
@@ -14,10 +15,11 @@ export type FirefoxAction = keyof typeof actions;
 interface CertificateDatabase {
   addCertFromBase64(certificate: string, trust: string): unknown;
 }
+declare const ChromeUtils: { importESModule(name: string): { Weave: { Service: { clusterURL: string } } } };
 declare const Ci: Readonly<Record<string, object>>;
 declare const Cc: Readonly<Record<string, { getService(type: object | undefined): CertificateDatabase }>>;
 
-const [accountsUrl = ''] = process.argv.slice(2);
+const [accountsUrl = '', preferencesJson = '{}'] = process.argv.slice(2);
 const preferences = {
   // Every name outside the environment's zone still goes to the refusing proxy.
   'network.proxy.no_proxies_on': new URL(accountsUrl).hostname.replace(/^[^.]+/, ''),
@@ -25,6 +27,7 @@ const preferences = {
   // A lost region drops packets, which Firefox by default notices only after minutes. These are seconds.
   'network.http.connection-timeout': 10,
   'network.http.http2.ping-threshold': 10,
+  ...JSON.parse(preferencesJson),
 };
 const firefox = await startFirefox({ accountsUrl, preferences });
 const data = dataOf(firefox);
@@ -37,6 +40,8 @@ const actions = {
   checkSession: () => firefox.checkSession(),
   /** Returns Firefox's status codes. */
   sync: async () => Object.values(await firefox.sync()),
+  /** Returns the URL that Firefox syncs with, which ends with the Sync uid. */
+  endpoint: () => firefox.run(readEndpoint),
   /** Adds a bookmark and a password. */
   save: async (site: string) => {
     await firefox.addBookmark({ title: site, url: originOf(site) });
@@ -71,4 +76,9 @@ function readRehearsalCa(): string {
 /** Runs inside Firefox, which ignores the system's CAs. */
 function trustCa(certificate: string): void {
   Cc['@mozilla.org/security/x509certdb;1']?.getService(Ci['nsIX509CertDB']).addCertFromBase64(certificate, 'C,,');
+}
+
+/** Runs inside Firefox. */
+function readEndpoint(): string {
+  return ChromeUtils.importESModule('resource://services-sync/main.sys.mjs').Weave.Service.clusterURL;
 }

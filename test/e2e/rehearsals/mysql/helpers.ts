@@ -47,6 +47,15 @@ export function usersOf(rehearsal: TestRehearsal, environment: string) {
     /** Stores a record whose payload is the user's email address. @returns its timestamp. */
     storeRecord: (region: string, user: Credentials) => eventually(() => act(region, user, 'storeRecord'), RETRIES),
     readRecord: (region: string, user: Credentials) => eventually(() => act(region, user, 'readRecord'), RETRIES),
+    /** Makes one attempt to read that record. */
+    tryReadRecord: (region: string, user: Credentials) => act(region, user, 'readRecord'),
+    /** Counts the rows of `storeRecord` in the first node's database, because a deleted user cannot ask the service. */
+    countRecords: async ({ email }: Credentials): Promise<number> => {
+      const program = [resolve('test/e2e/rehearsals/mysql/count-records.ts'), environment, email];
+      const { code, stdout, stderr } = await rehearsal.exec('operator', process.execPath, ...program);
+      if (code !== 0) throw new Error(stderr);
+      return JSON.parse(stdout);
+    },
     /** Turns on two-step authentication. @returns its secret. */
     enrollTotp: async (region: string, user: SyncingUser) => String(await act(region, user, 'enrollTotp')),
     deleteAccount: (region: string, user: Credentials) => eventually(() => act(region, user, 'deleteAccount'), RETRIES),
