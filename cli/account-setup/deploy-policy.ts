@@ -196,7 +196,7 @@ function dataPlaneStatements(stacks: readonly AssembledStack[]): readonly Deploy
   if (masterSecrets.length === 0) return [deny];
   return [
     { ...deny, Action: [...DATA_PLANE_ACTIONS.filter((action) => action !== READ_SECRET), ...RDS_DENIED_ACTIONS] },
-    { Sid: 'ReadOnlyTheMasterPassword', Effect: 'Deny', Action: READ_SECRET, NotResource: masterSecrets },
+    { Sid: 'ReadOnlyTheMasterPassword', Effect: 'Deny', Action: READ_SECRET, NotResource: [...new Set(masterSecrets)] },
   ];
 }
 

@@ -51,7 +51,9 @@ const secretValues = (stacks: readonly AssembledStack[]) => [
     .map(({ stack, id }) => `${stack.name}/${id}`),
   ...texts(stacks, /-----BEGIN|AKIA[A-Z0-9]{16}|"(kty|private_?key)"/i),
   // RDS never returns the master password, so that dynamic reference discloses nothing.
-  ...texts(stacks, /\{\{resolve:secretsmanager/i).filter((path) => !path.includes('/Properties/MasterUserPassword/')),
+  ...texts(stacks, /\{\{resolve:secretsmanager/i).filter(
+    (path) => !/\/Properties\/MasterUserPassword(\/|$)/.test(path),
+  ),
 ];
 /** In a KMS key policy or an endpoint policy, `*` with such a condition means the principals of those accounts. */
 const isForNamedAccounts = ({ conditions }: Statement) =>
