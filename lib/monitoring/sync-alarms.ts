@@ -1,10 +1,12 @@
 /** Alarms for Sync storage. Its database has its own runbook entries, because it cannot fail over to another region. */
 
 import type { Environment } from '../../regions/schema.ts';
+import type { Balancer } from '../cluster/balancer.ts';
 import type { Aurora } from '../mysql/aurora.ts';
 import { metricsNamespace } from '../names.ts';
 import type { Alarms } from './alarms.ts';
 import { instanceAlarms } from './mysql-alarms.ts';
+import { addCertificateAlarm } from './service-alarms.ts';
 
 /** Only the writer serves requests, so a failover does not add to an instance's load. */
 const CPU_PERCENT_MAX = 80;
@@ -24,7 +26,31 @@ export function addSyncDatabaseAlarms(alarms: Alarms, aurora: Aurora, isServerle
   }
 }
 
-/** Each serving region needs this alarm, because the dbwriters of both call the storage node. */
+/**
+ * A node whose name has failed over gets no client requests, so its 5xx alarm clears. This alarm counts the health
+ * checks that pass at its load balancer, because Route 53 publishes their status only in us-east-1.
+ * @param certificateArn the certificate for the other node's name, whose expiry no client notices before an outage.
+ */
+export function addSyncFailoverAlarms(alarms: Alarms, balancer: Balancer, certificateArn: string): void {
+  const { fullName, heartbeatTargetGroupFullName } = balancer;
+  if (heartbeatTargetGroupFullName === undefined) throw new RangeError('a storage node needs a public load balancer');
+  alarms.add('SyncNodeUnhealthy', {
+    article: 'Sync node health check is failing',
+    metric: {
+      namespace: 'AWS/ApplicationELB',
+      name: 'HTTPCode_Target_2XX_Count',
+      statistic: 'Sum',
+      dimensions: { LoadBalancer: fullName, TargetGroup: heartbeatTargetGroupFullName },
+    },
+    when: 'below',
+    threshold: 1,
+    periods: 3,
+    missing: 'breaching',
+  });
+  addCertificateAlarm(alarms, 'SyncOtherNodeCertificateOld', { which: 'syncstorage failover', certificateArn });
+}
+
+/** Each serving region needs this alarm, because the dbwriters of both call every storage node. */
 export function addSyncCleanupAlarm(alarms: Alarms, environment: Environment): void {
   alarms.add('SyncCleanup', {
     article: 'Sync cleanup is failing',

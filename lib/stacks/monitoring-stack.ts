@@ -24,7 +24,7 @@ import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { addRegionAlarms } from '../monitoring/region-alarms.ts';
 import { addCertificateAlarm, addClusterAlarms } from '../monitoring/service-alarms.ts';
 import { addBackupAlarms, addLogRouterAlarms, addRingAlarms, addSearchAlarms } from '../monitoring/stateful-alarms.ts';
-import { addSyncCleanupAlarm, addSyncDatabaseAlarms } from '../monitoring/sync-alarms.ts';
+import { addSyncCleanupAlarm, addSyncDatabaseAlarms, addSyncFailoverAlarms } from '../monitoring/sync-alarms.ts';
 import type { Aurora } from '../mysql/aurora.ts';
 import {
   bounceQueueName,
@@ -96,13 +96,14 @@ export class MonitoringStack extends RegionStack {
     if (sync === undefined || serving === undefined) return;
     addSyncCleanupAlarm(alarms, environment);
     if (syncStack === undefined) return;
-    const { syncstorage, aurora, firewall } = syncStack;
+    const { syncstorage, aurora, firewall, failover } = syncStack;
     addClusterAlarms(alarms, syncstorage, {
       zones: region.zones,
       size: sync,
       throttlesWith503: firewall !== undefined,
     });
     addSyncDatabaseAlarms(alarms, aurora, sync.mysql.capacity !== undefined);
+    if (failover) addSyncFailoverAlarms(alarms, syncstorage.balancer, failover.certificateArn);
     if (firewall) addFirewallAlarm(alarms, { aclName: firewall.aclName, region: region.name, which: 'Sync' });
   }
 
