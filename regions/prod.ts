@@ -84,13 +84,14 @@ export const prod = {
       logRouters: { instanceType: 't4g.small', machines: 2 },
       ring: { instanceType: 'm7g.xlarge', volumeGiB: 200, replicationFactor: 3 },
       witness: { region: 'us-east-2', instanceType: 'r7g.large', volumeGiB: 50 },
-      // Sync storage, in the first region. See docs/aws/sync-on-aws.md for its cost.
+      // A Sync storage node in each serving region. See docs/aws/sync-on-aws.md for their cost.
       sync: {
+        nodePerRegion: true,
         instanceType: 'c7g.medium',
         machinesMin: 3,
         machinesMax: 9,
         mysql: { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' },
-        budgetDollarsAMonth: 1000,
+        budgetDollarsAMonth: 1537,
       },
       natGateways: 'one-a-zone',
       endpointZones: 'two',

@@ -80,7 +80,10 @@ export function describeTradeOffs(topology: Topology): string {
     topology.size === 'one-region' &&
       topology.store === 'cassandra' &&
       'For one region, --store mysql is recommended, because you then operate no Cassandra nodes: see docs/aws/choosing-a-store.md.',
-    topology.sync && 'Sync pauses while the first region is down.',
+    topology.sync &&
+      (topology.size === 'one-region'
+        ? 'Sync pauses while the region is down.'
+        : "Each region has a Sync storage node, sized for all users. While one is down, its users' Sync pauses until you move them."),
     topology.sync &&
       syncDatabase?.capacity &&
       'The serverless Sync database has a small cache, and needs time to scale up.',
@@ -143,8 +146,9 @@ function buildRegions(answers: Answers, others: readonly Environment[]): Region[
 }
 
 function buildClusters(topology: Topology): TwoRegions {
-  const { store, sync, regions } = topology;
+  const { size, store, sync, regions } = topology;
   const { clusters, ring, search, storage, syncDatabase } = sizeClusters(topology);
+  const nodes = size === 'two-regions' ? { nodePerRegion: true } : {};
   const witness = regions[WITNESS_INDEX];
   const noWitness =
     store === 'cassandra' && regions.length > 1
@@ -156,7 +160,7 @@ function buildClusters(topology: Topology): TwoRegions {
     ...(store === 'mysql' && { store, mysql: AURORA }),
     ring,
     witness: witness ? { region: witness, ...WITNESS } : { none: noWitness },
-    ...(sync && { sync: { ...storage, mysql: { ...AURORA, ...syncDatabase } } }),
+    ...(sync && { sync: { ...nodes, ...storage, mysql: { ...AURORA, ...syncDatabase } } }),
     natGateways: 'one-a-zone',
     endpointZones: 'two',
     idleTimeoutSeconds: 175,

@@ -19,7 +19,8 @@ const COMMENTS: Readonly<Record<string, string>> = {
     'Further users cannot sync. Before raising it, check the volume with `picl-idp cost --users`.',
   'shape.twoRegions': 'Despite its name, this also configures a single region. Instance counts are per region.',
   'shape.twoRegions.ring': 'The Cassandra nodes. Has no effect without `ringNodes`.',
-  'shape.twoRegions.sync': 'Sync storage, in the first region. Its budget is added to that of the environment.',
+  'shape.twoRegions.sync':
+    'Sync storage. Sizes are per node. The budget is for all nodes, and is added to that of the environment.',
 };
 
 export function environmentSource(environment: Environment, exportName: string, isInClone: boolean): string {

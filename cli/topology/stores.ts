@@ -26,11 +26,6 @@ export function hasMysqlStore(stacks: readonly AssembledStack[]): boolean {
   return accountsClusters(stacks).length > 0;
 }
 
-/** The Aurora cluster that holds an environment's Sync data. */
-export function syncCluster(stacks: readonly AssembledStack[]): StackResource | undefined {
-  return resourcesOf(stacks.filter(isSyncStack), AURORA_CLUSTER)[0];
-}
-
 /** Whether there is any Aurora cluster, for accounts or for Sync. */
 export function hasAurora(stacks: readonly AssembledStack[]): boolean {
   return resourcesOf(stacks, AURORA_CLUSTER).length > 0;

@@ -1,7 +1,7 @@
 /** Renders docs/aws/topology.svg, with light and dark color schemes. */
 
 import type { Topology } from '../../cli/topology/model.ts';
-import { storeInUse, syncCluster } from '../../cli/topology/stores.ts';
+import { storeInUse } from '../../cli/topology/stores.ts';
 import { diagramGraph } from './diagram-graph.ts';
 import { type Box, type Line, layOut, type PlacedComponent, type PlacedRegion, type Point } from './diagram-layout.ts';
 
@@ -39,7 +39,11 @@ const CASSANDRA_NOTES = [
   'Each region can run without the other. Cassandra replicates the data.',
   'The witness breaks ties over which account owns an email address.',
 ];
-const SYNC_NOTE = 'Sync storage is in one region. Sync pauses while that region is down.';
+/** By the number of storage nodes. */
+const SYNC_NOTES: Readonly<Record<number, readonly string[]>> = {
+  1: ['Sync storage is in one region. Sync pauses while that region is down.'],
+  2: ["A user's Sync data is in one region. Only an operator moves users."],
+};
 const FOOTER =
   'Generated from the templates by npm run docs. docs/reference/flow-matrix.md lists every allowed connection.';
 
@@ -59,6 +63,7 @@ const STYLE = `
 
 /** Renders the diagram of a two-region environment. The output is deterministic. */
 export async function topologyDiagram(topology: Topology): Promise<string> {
+  const syncNotes = SYNC_NOTES[topology.stacks.filter(({ layer }) => layer === 'sync').length] ?? [];
   const graph = diagramGraph(topology);
   const { width, height, regions, lines } = await layOut(graph);
   const top = MARGIN + TITLE_HEIGHT + INTERNET_HEIGHT + INTERNET_GAP;
@@ -85,7 +90,7 @@ export async function topologyDiagram(topology: Topology): Promise<string> {
     ...regions.flatMap(drawRegion),
     ...regions.flatMap(drawIngress),
     ...lines.flatMap((line) => drawLine(line, 'behind')),
-    ...drawLegend(legendPosition(regions), syncCluster(topology.stacks) ? [...notes, SYNC_NOTE] : notes),
+    ...drawLegend(legendPosition(regions), [...notes, ...syncNotes]),
     '</g>',
     text({ x: MARGIN, y: top + height + FOOTER_HEIGHT - 6 }, FOOTER, 'soft'),
     '</svg>',

@@ -10,6 +10,7 @@ import { chooseNames, withEnvironment } from '../../../cli/init/register.ts';
 import { conflictingSamples } from '../../../cli/init/samples.ts';
 import { environmentSource } from '../../../cli/init/source.ts';
 import { inTransaction, writeFile } from '../../../cli/init/transaction.ts';
+import { syncNodesOf } from '../../../regions/derived.ts';
 import { environmentFaults } from '../../../regions/environments.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { tempDir } from '../../support/temp-dir.ts';
@@ -18,6 +19,13 @@ import { answersFor, BOX, CLUSTERS } from './topologies.ts';
 test.each([BOX, ...CLUSTERS])('$size, $store, Sync $sync, in $regions: satisfies the schema and the rules', (one) =>
   expect(environmentFaults([buildEnvironment(answersFor(one), [])])).toEqual([]),
 );
+
+test('each serving region gets a storage node', () => {
+  const counts = CLUSTERS.filter(({ sync }) => sync).map(
+    (one) => `${one.size} ${syncNodesOf(buildEnvironment(answersFor(one), [])).length}`,
+  );
+  expect(new Set(counts)).toEqual(new Set(['one-region 1', 'two-regions 2']));
+});
 
 test('MySQL is recommended only in place of Cassandra in one region', () => {
   const advised = [BOX, ...CLUSTERS].filter((one) => describeTradeOffs(one).includes('--store mysql is recommended'));
