@@ -1,14 +1,18 @@
 /** `picl-idp nodes drain`: unassigns the users of a Sync storage node at a limited rate. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout } from 'node:timers/promises';
 import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
+import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 
 /** A pass finds only the users who arrived during the previous one, so the second or third finds none. */
 const PASSES_MAX = 10;
+/** A drain can take hours, so each page waits a minute for a store that is unavailable. */
+const RETRIES_MAX = 12;
+const RETRY_MS = 5000;
 
 interface DrainOptions extends ServiceOptions {
   readonly perSecond: number;
@@ -50,25 +54,38 @@ interface MoveOptions {
   readonly node: string;
   readonly perSecond: number;
   readonly printProgress: (moved: number) => void;
+  readonly sleep?: (ms: number) => Promise<unknown>;
 }
 
 /**
  * Unassigns a closed node's users, until a whole pass finds none. On Cassandra, a user whose key changes during a pass
  * can get a uid behind the cursor.
- * @returns the number of users
+ * @returns the number of users, without those that a failed request has moved
  */
 export async function moveUsers(
   writer: Pick<NodeWriter, 'unassignNode'>,
-  { service, node, perSecond, printProgress }: MoveOptions,
+  { service, node, perSecond, printProgress, sleep = setTimeout }: MoveOptions,
 ): Promise<number> {
+  const movePage = async (after: string | undefined, usersMax: number) => {
+    for (let retries = 0; ; retries += 1) {
+      try {
+        return await writer.unassignNode({ service, node, after, usersMax });
+      } catch (error) {
+        if (!(error instanceof StoreUnavailable) || retries >= RETRIES_MAX) throw error;
+        await sleep(RETRY_MS);
+      }
+    }
+  };
+  const pacedPageSize = Math.min(perSecond, UNASSIGN_BATCH_MAX);
+  let pageSize = pacedPageSize;
   let moved = 0;
   for (let pass = 0; pass < PASSES_MAX; pass += 1) {
-    // Later passes mostly skip users who have left, so large pages cause no burst of uploads.
-    const usersMax = pass === 0 ? Math.min(perSecond, UNASSIGN_BATCH_MAX) : UNASSIGN_BATCH_MAX;
     const movedBefore = moved;
     let cursor: string | undefined;
     do {
-      const { unassigned, next } = await writer.unassignNode({ service, node, after: cursor, usersMax });
+      const { unassigned, next } = await movePage(cursor, pageSize);
+      // Cassandra also lists users who have left. A later pass or a resumed drain skips them in large pages.
+      pageSize = unassigned === 0 ? UNASSIGN_BATCH_MAX : pacedPageSize;
       moved += unassigned;
       cursor = next;
       printProgress(moved);

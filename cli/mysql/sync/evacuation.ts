@@ -12,7 +12,7 @@ const service = SYNC_SERVICE;
 /** No issuer has this reserved domain. */
 const UNKNOWN_USER = 'evacuation@picl-idp.invalid';
 /** Longer than a dbwriter on Cassandra caches the node list, and so may still assign users to the lost node. */
-const NODE_CACHE_MS = 5000;
+const NODE_CACHE_WAIT_MS = 5000;
 
 interface ProbedNode {
   readonly url: string;
@@ -107,8 +107,8 @@ export async function evacuate(
 ): Promise<number> {
   try {
     await writer.updateNode({ service, node: from, down: true, closed: true });
-    await sleep(NODE_CACHE_MS);
-    return await moveUsers(writer, { service, node: from, perSecond, printProgress });
+    await sleep(NODE_CACHE_WAIT_MS);
+    return await moveUsers(writer, { service, node: from, perSecond, printProgress, sleep });
   } catch (cause) {
     throw new Error(`the evacuation of ${from} is incomplete (run the command again to resume)`, { cause });
   }

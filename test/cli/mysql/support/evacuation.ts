@@ -82,12 +82,14 @@ export async function expectEvacuation(store: Store): Promise<void> {
   expect(new Set(before.map(({ node }) => node))).toEqual(new Set([from, to]));
   expect(await plan()).toMatchObject({ from, to, lostNodeResponds: false });
 
+  let movedFirst = 0;
   const interrupt = (moved: number) => {
+    movedFirst = moved;
     if (moved > 0) throw new Error('interrupted');
   };
   await expect(move(1, interrupt)).rejects.toThrow('run the command again to resume');
   expect(await plan()).toMatchObject({ from, to });
-  expect(await move(1000)).toBe(before.filter(({ node }) => node === from).length - 1);
+  expect(await move(1000)).toBe(before.filter(({ node }) => node === from).length - movedFirst);
   expect((await store.nodesOf(service)).find(({ node }) => node === from)).toMatchObject({ closed: true, down: true });
 
   const after = await signInAll();
