@@ -1,7 +1,7 @@
 /** Reads from an environment's templates which stores it has, and which one its services use. */
 
 import type { StoreKind } from '../../regions/schema.ts';
-import { type AssembledStack, asObject, resourcesOf, type StackResource } from './assembly.ts';
+import { type AssembledStack, asObject, resourcesOf, type StackResource, type Template } from './assembly.ts';
 import { extractScript } from './user-data.ts';
 
 export const AURORA_CLUSTER = 'AWS::RDS::DBCluster';
@@ -57,12 +57,12 @@ export function hasSyncNode(stacks: readonly AssembledStack[], url: string): boo
 export function isKnownToDbwriters(stacks: readonly AssembledStack[], url: string): boolean {
   return stacks
     .filter(({ layer }) => layer === 'services')
-    .every((stack) =>
-      /^DBWRITER_STORAGE_URLS?=(.+)$/m
-        .exec(userDataOf([stack]))?.[1]
-        ?.split(',')
-        .includes(url),
-    );
+    .every(({ template }) => storageUrlsOfDbwriters(template).includes(url));
+}
+
+/** @param template that of a `services` stack. */
+export function storageUrlsOfDbwriters(template: Template): readonly string[] {
+  return /^DBWRITER_STORAGE_URLS?=(.+)$/m.exec(userDataOf([{ template }]))?.[1]?.split(',') ?? [];
 }
 
 /** Whether the stack's dbwriters or storage instances have the settings for two nodes. */
@@ -70,10 +70,11 @@ export function isConfiguredForTwoNodes(stack: AssembledStack): boolean {
   return /^(DBWRITER_STORAGE_URLS|SYNCSTORAGE_OTHER_NODE_URL)=/m.test(userDataOf([stack]));
 }
 
-function userDataOf(stacks: readonly AssembledStack[]): string {
-  const scripts = resourcesOf(stacks, 'AWS::EC2::LaunchTemplate').map(({ resource }) =>
-    extractScript(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']),
-  );
+function userDataOf(stacks: readonly Pick<AssembledStack, 'template'>[]): string {
+  const scripts = stacks
+    .flatMap(({ template }) => Object.values(template.Resources))
+    .filter(({ Type }) => Type === 'AWS::EC2::LaunchTemplate')
+    .map(({ Properties }) => extractScript(asObject(Properties?.['LaunchTemplateData'])['UserData']));
   return scripts.join('\n');
 }
 

@@ -14,6 +14,7 @@ import { systemClock } from '../../project/this-process.ts';
 import { reachDbwriters } from '../../remote/dbwriters.ts';
 import { createDatabase, logInToWriter, rotatePasswords, type SetupOptions } from '../aurora/setup.ts';
 import { reachSyncDatabase, type SyncDatabase, selectSyncNodes } from './connect.ts';
+import { requireKnownNode } from './known-node.ts';
 import { createNodeProbe } from './probe.ts';
 
 /** The most that `nodes update --capacity` accepts. Aurora's storage grows by itself, so the node is never full. */
@@ -52,7 +53,7 @@ async function setUpNode(environment: Environment, { json, registers, region }: 
   const summary = steps.length === 0 ? 'the Sync schema is current' : `ran ${steps.join(', ')}`;
   if (!json) output.log(`${name}: ${summary}${syncNodesOf(environment).length > 1 ? ` in ${target.region}` : ''}`);
   if (registers) await waitForNode(environment, target, output);
-  const state = registers ? await registerNode(environment, target) : undefined;
+  const state = registers ? await registerNode(environment, target, output) : undefined;
   if (!json && state !== undefined) output.log(`${name}: the node ${target.node} is registered and ${state}`);
   return { steps, node: target.node, state };
 }
@@ -67,10 +68,14 @@ async function waitForNode(environment: Environment, { node, region }: SyncDatab
 async function registerNode(
   environment: Environment,
   { node, region }: SyncDatabase,
+  output: Output,
 ): Promise<'open' | 'closed' | 'down'> {
   const regions = new Set([region, ...servingRegions(environment).map(({ name }) => name)]);
   const dbwriters = await reachDbwriters(environment, [...regions]);
   const { nodes } = await withDbwriters(dbwriters.target, async (writer) => {
+    const before = await writer.listNodes({ service: SYNC_SERVICE });
+    if (!before.nodes.some((candidate) => candidate.node === node))
+      await requireKnownNode(environment, { url: node, region }, { warn: (text) => output.error(text) });
     const { outcome } = await writer.addNode({ service: SYNC_SERVICE, node, capacity: NODE_CAPACITY });
     if (outcome === 'unknown-service') throw new Error(`cannot register ${node}: the store lacks ${SYNC_SERVICE}`);
     return writer.listNodes({ service: SYNC_SERVICE });
