@@ -124,10 +124,17 @@ export function judgeNodes(environment: Environment, region: string, nodes: read
   const url = syncNodeUrl(environment, region);
   const command = (args: string) => `npx picl-idp nodes ${args} --environment ${environment.name}`;
   const own = nodes.find(({ node }) => node === url);
-  if (own === undefined) return fault(`${url} is not registered`, `npx picl-idp sync init ${environment.name}`);
+  const declared = syncNodesOf(environment);
+  const hasTwoNodes = declared.length > 1;
+  if (own === undefined) {
+    const init = `npx picl-idp sync init ${environment.name}`;
+    const deploy = `npx picl-idp deploy ${environment.name}; if that changes nothing, ${init}`;
+    return fault(`${url} is not registered`, hasTwoNodes ? deploy : init);
+  }
+  if (own.down && hasTwoNodes)
+    return fault(`${url} is marked down`, 'see "Reopen an evacuated Sync node" in docs/runbook.md');
   if (own.down) return fault(`${url} is marked down`, `once it works: ${command(`update ${url} --no-down`)}`);
   const regionalUrls = environment.regions.map(({ name }) => syncNodeUrl(environment, name));
-  const declared = syncNodesOf(environment);
   const declaredUrls = declared.map(({ nodeUrl }) => nodeUrl);
   const former = nodes.find(({ node }) => !declaredUrls.includes(node) && regionalUrls.includes(node))?.node;
   if (former !== undefined)

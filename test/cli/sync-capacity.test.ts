@@ -52,3 +52,9 @@ test.each([
   const west = { ...east, node: 'https://us-west-2.sync.idp.example.org', ...changes };
   expect(judgeNodes(PROD, 'us-west-2', [east, west])).toMatchObject({ verdict, detail: expect.stringContaining(text) });
 });
+
+test('with two nodes, doctor advises a deploy for an unregistered node, and the runbook for an evacuated one', () => {
+  const west = { node: 'https://us-west-2.sync.idp.example.org', load: 0, capacity: 9, closed: true, down: true };
+  expect(judgeNodes(PROD, 'us-east-1', [west]).remedy).toMatch(/^npx picl-idp deploy prod/);
+  expect(judgeNodes(PROD, 'us-west-2', [west]).remedy).toContain('Reopen an evacuated Sync node');
+});
