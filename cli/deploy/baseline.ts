@@ -2,9 +2,10 @@
 
 import { servingRegionsIn } from '../plan/plan.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
+import { syncNodesIn } from '../topology/stores.ts';
 import { fingerprintOf, haveSameRelease } from './archive.ts';
 import type { Context } from './context.ts';
-import { type Health, isSelectedForSmokeTest, readHealth } from './health.ts';
+import { type Health, isSelectedForSmokeTest, readHealth, withoutFailoverAlarms } from './health.ts';
 import { type Archive, isReplacingRelease, type Rollout } from './record.ts';
 import type { Survey } from './survey.ts';
 
@@ -18,7 +19,7 @@ export async function readBaselines(context: Context, survey: Survey): Promise<R
     const health = await findBaseline(context, survey, region);
     if (health !== undefined) baseline[region] = health;
   }
-  return baseline;
+  return syncNodesIn(deployed).length > 1 ? withoutFailoverAlarms(baseline) : baseline;
 }
 
 /**

@@ -16,6 +16,7 @@ import {
 import { isClientDerivationUnchanged } from '../smoke-test/client-derivation.ts';
 import type { Creation, ExistingUser } from '../smoke-test/existing-user.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
+import { syncNodesIn } from '../topology/stores.ts';
 import { runsRelease } from './baseline.ts';
 import { type Context, DeployRefused } from './context.ts';
 import { isSelectedForSmokeTest, RETRY_MS, SMOKE_ATTEMPTS } from './health.ts';
@@ -85,8 +86,17 @@ export async function prepareExistingUser(
     if (user === undefined) return withoutAccount(`before the deploy, ${omissions.join('; ')}`);
     if (survey.planInput.isUnverified)
       omissions.push(`what an earlier deploy had already changed in ${homeRegion}, in a schema or in Sync storage`);
+    omissions.push(...describeOtherNodes(survey.deployed, user));
     return startTest(context, { user, homeRegion, createdAt: context.services.clock.now() }, regions, omissions);
   });
+}
+
+/** The user's record is on only one of two storage nodes. */
+function describeOtherNodes(deployed: readonly AssembledStack[], { syncEndpoint }: ExistingUser): readonly string[] {
+  const nodes = syncNodesIn(deployed);
+  if (nodes.length < 2 || syncEndpoint === undefined) return [];
+  const { origin } = new URL(syncEndpoint);
+  return nodes.filter(({ url }) => url !== origin).map(({ url }) => `existing records on ${url}`);
 }
 
 /** Returns the regions that still run the release from before this deploy, and before its interrupted runs. */

@@ -39,6 +39,7 @@ export interface Health {
 export const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|ProcessesEnd)[0-9A-F]{8}$/;
 /** The alarms that an outage of Sync storage can set off: its own, and the crash loop alarm that all services share. */
 const SYNC_STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
+const SYNC_STORAGE_5XX_ALARM = /^AlarmsSync\w+sFail/;
 const SYNC_STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
 /** These checks load static content. If they fail while all others pass, waiting for a boot will not fix them. */
 const STATIC_CHECKS: readonly string[] = ['discovery', 'sign-in page'];
@@ -169,6 +170,21 @@ export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[
   if (failedChecks.length === 0) return quietAlarms;
   const isOnlySyncStorageDown = failedChecks.every(({ name }) => SYNC_STORAGE_CHECKS.includes(name));
   return isOnlySyncStorageDown ? quietAlarms.filter((id) => !SYNC_STORAGE_ALARM.test(id)) : [];
+}
+
+/**
+ * For two storage nodes. The users of a failing node fail over to the other one, which responds with 503. So if a node
+ * may have been failing before the deploy, no region's storage 5xx alarm counts against the release.
+ */
+export function withoutFailoverAlarms(baseline: Readonly<Record<string, Health>>): Readonly<Record<string, Health>> {
+  const mayFailOver = ({ checks }: Health) =>
+    hasFailure(withoutStaticChecks(checks)) && !hasPassed(checks, 'Sync record');
+  if (!Object.values(baseline).some(mayFailOver)) return baseline;
+  const entries = Object.entries(baseline).map(([region, health]) => {
+    const quietAlarms = health.quietAlarms.filter((id) => !SYNC_STORAGE_5XX_ALARM.test(id));
+    return [region, { ...health, quietAlarms }] as const;
+  });
+  return Object.fromEntries(entries);
 }
 
 /** In a region that was already failing, only a check that used to pass counts against the release. */

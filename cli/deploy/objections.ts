@@ -58,10 +58,13 @@ export function findTimingObjections(
 }
 
 /** Why the release could not be rolled back once it is deployed. */
-export function rollbackObstacles({ rollbackTarget, sources, schema, syncNodes }: Survey): readonly string[] {
+export function rollbackObstacles({ rollbackTarget, sources, schema, syncNodes, record }: Survey): readonly string[] {
   if (rollbackTarget === undefined) return [];
-  // A new node is registered only after the last check that can cause a rollback.
-  const sync = { schemas: schemasOf(syncNodes).map(afterMigrations), registered: [] };
+  // A new node is registered only after the last check that can cause a rollback. An earlier run may have got
+  // that far, which must not keep the same release from finishing.
+  const isRerun = record.value.rollout?.release === fingerprintOf(sources.stacks);
+  const registered = isRerun ? [] : Object.keys(syncNodes).filter((url) => syncNodes[url]?.registration !== 'pending');
+  const sync = { schemas: schemasOf(syncNodes).map(afterMigrations), registered };
   return planRollback(sources.stacks, rollbackTarget, afterMigrations(schema), sync).obstacles;
 }
 

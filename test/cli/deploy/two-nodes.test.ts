@@ -2,18 +2,25 @@
 
 import { describe, expect, test } from '@jest/globals';
 import type { AccountState } from '../../../cli/deploy/account-state.ts';
+import { fingerprintOf } from '../../../cli/deploy/archive.ts';
+import { readBaselines } from '../../../cli/deploy/baseline.ts';
 import type { Context } from '../../../cli/deploy/context.ts';
+import { prepareExistingUser } from '../../../cli/deploy/existing-user.ts';
+import { rollbackObstacles } from '../../../cli/deploy/objections.ts';
 import type { DeployRecord } from '../../../cli/deploy/record.ts';
 import { planRollback } from '../../../cli/deploy/rollback-plan.ts';
 import { fullyMigrated } from '../../../cli/deploy/schema.ts';
+import type { Survey } from '../../../cli/deploy/survey.ts';
 import { readSyncFacts, surveySync, syncRecordFields } from '../../../cli/deploy/sync-state.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { judge } from '../../../cli/guard/verdict.ts';
+import { requireKnownNode } from '../../../cli/mysql/sync/known-node.ts';
 import { deploySteps } from '../../../cli/review/deploy-steps.ts';
 import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import ONE_NODE_RELEASE from '../../releases/a597e2b/reads.json' with { type: 'json' };
 import { stacksAfter } from '../../support/topology/synthesized.ts';
+import { prodWithTwoNodes } from '../mysql/support/two-nodes.ts';
 import { BASE, NO_SOURCES, reviewText } from '../review/support/review-text.ts';
 import { expectSoundPlan } from '../review/support/sound-plan.ts';
 
@@ -57,7 +64,8 @@ const rollback = (deployed: Stacks, stacks: Stacks, registered: readonly string[
     schemas: [],
     registered,
   });
-const contextWith = (services: object) => ({ services, reporter: { log: () => undefined } }) as unknown as Context;
+const contextWith = (services: object) =>
+  ({ services, options: {}, reporter: { log: () => undefined } }) as unknown as Context;
 const stateOf = (deployed: Stacks, value: DeployRecord) => ({ deployed, record: { value } }) as unknown as AccountState;
 
 describe.each([
@@ -178,4 +186,74 @@ describe('a release that knows only one node', () => {
     expect(rollback(TWO, ONE[EAST], [], false).obstacles).toEqual([
       'the previous release is not known to support two storage nodes',
     ]));
+});
+
+test('a node is registered only if the dbwriters know it, except those of a lost region', async () => {
+  const warnings: string[] = [];
+  const check = (deployed: Record<string, Stacks>) =>
+    requireKnownNode(
+      prodWithTwoNodes(),
+      { url: urlOf(WEST), region: WEST },
+      {
+        readTemplate: async (region, stackName) =>
+          deployed[region]?.find(({ name }) => name === stackName)?.template ?? Promise.reject(new Error('down')),
+        warn: (message) => warnings.push(message),
+      },
+    );
+  await check({ [EAST]: TWO, [WEST]: TWO });
+  await expect(check({ [EAST]: ONE[EAST], [WEST]: TWO })).rejects.toThrow(/in us-east-1 .* deploy prod/);
+  await expect(check({ [EAST]: TWO })).rejects.toThrow('down');
+  await check({ [WEST]: TWO });
+  expect(warnings).toEqual([expect.stringContaining('cannot check that the dbwriters in us-east-1')]);
+});
+
+test.each([
+  ['pending', 'another', 0, NEWER],
+  ['unknown', 'the same', 0, TWO],
+  ['unknown', 'another', 1, NEWER],
+])(
+  'after an addition stops at registration %s, %s release has %i rollback obstacles',
+  (registration, _, count, stacks) => {
+    const survey = {
+      rollbackTarget: { stacks: ONE[EAST], schema: { cassandra: 99, sync: 99 }, supportsTwoNodes: true },
+      sources: { stacks },
+      schema: fullyMigrated('cassandra'),
+      syncNodes: { [urlOf(WEST)]: { schema: SCHEMA, registration } },
+      record: { value: { rollout: { release: fingerprintOf(TWO) } } },
+    };
+    expect(rollbackObstacles(survey as unknown as Survey)).toHaveLength(count);
+  },
+);
+
+const VERIFY_STEPS = [EAST, WEST].map((region) => ({ action: { kind: 'verify', region } }));
+
+test.each([
+  ['failed', ['AlarmsSyncstorageserversSlow']],
+  ['passed', ['AlarmsSyncstorageserversFail', 'AlarmsSyncstorageserversSlow']],
+])('if one node %s before the deploy, the other region watches %j', async (verdict, watched) => {
+  const baseline = {
+    [EAST]: { checks: [{ name: 'Sync record', verdict }], quietAlarms: [] },
+    [WEST]: { checks: [], quietAlarms: ['AlarmsSyncstorageserversFail', 'AlarmsSyncstorageserversSlow'] },
+  };
+  const record = { value: { rollout: { release: fingerprintOf(TWO), baseline } } };
+  const survey = { record, deployed: TWO, sources: { stacks: TWO }, planInput: {}, steps: VERIFY_STEPS };
+  const baselines = await readBaselines({ options: {} } as Context, survey as unknown as Survey);
+  expect(baselines[WEST]?.quietAlarms).toEqual(watched);
+});
+
+test('the last line names the node on which the existing user has no record', async () => {
+  const user = { syncEndpoint: `${urlOf(EAST)}/1.5/1` };
+  const existingUser = { create: async () => ({ user, checks: [] }), check: async () => [] };
+  const context = {
+    options: {},
+    services: { existingUser, clock: { now: () => 0 } },
+    reporter: { step: (_title: string, run: () => unknown) => run() },
+    assertLockHeld: async () => undefined,
+  } as unknown as Context;
+  const survey = { deployed: TWO, rollbackTarget: { stacks: TWO }, planInput: {}, steps: VERIFY_STEPS };
+  const { verify, describeUnchecked } = await prepareExistingUser(context, survey as unknown as Survey, {});
+  await verify?.(EAST, []);
+  expect(describeUnchecked()).toBe(
+    `Existing users were checked only in part. Skipped: existing records on ${urlOf(WEST)}.`,
+  );
 });
