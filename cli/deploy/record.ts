@@ -31,7 +31,10 @@ export interface Archive extends SourceVersion {
 export interface SyncNodeState {
   /** The last known schema, for when the node's database is unreachable. */
   readonly schema: SchemaState;
-  /** `pending`: a deploy creates the node, and has not started `sync init`. `done`: that command has finished. */
+  /**
+   * `pending`: a deploy creates the node, and has not started `sync init`. `done`: that command has finished.
+   * `unknown`: it has started, or no deploy has recorded the node, so the node may have users.
+   */
   readonly registration: 'pending' | 'unknown' | 'done';
 }
 

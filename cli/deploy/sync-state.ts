@@ -53,9 +53,12 @@ export async function surveySync(
 }
 
 export function recordedSyncNode({ syncNodes, syncNode, syncSchema }: DeployRecord, { url }: SyncNode): SyncNodeState {
+  const recorded = syncNodes?.[url];
+  if (recorded !== undefined) return recorded;
+  // The single-node format.
   const isOfOtherNode = syncNode !== undefined && syncNode !== url;
   const schema = syncSchema === undefined || isOfOtherNode ? UNKNOWN_SCHEMA : syncSchema;
-  return syncNodes?.[url] ?? { schema, registration: syncNode === url ? 'done' : 'unknown' };
+  return { schema, registration: syncNode === url ? 'done' : 'unknown' };
 }
 
 /** A single node is recorded in the fields that earlier releases read and write. */

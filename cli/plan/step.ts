@@ -43,7 +43,7 @@ export interface PlanInput extends BeforeAfter {
   readonly releases: ReleasesBeforeAfter;
   /** The commit of `before`, if it is known. */
   readonly base: string | undefined;
-  /** Shell words that are appended to each printed `cdk deploy`. @default [] */
+  /** Shell words that are appended to each printed `cdk deploy`. They also turn off its wildcards. @default [] */
   readonly cdkOptions?: readonly string[];
 }
 

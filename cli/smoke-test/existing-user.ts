@@ -111,7 +111,7 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
     return token;
   });
   if (recordPayload === undefined) return checks;
-  // The record is on the node of the region that created the account.
+  // The record is on the user's own node, whichever region is tested.
   const home = { ...target, storageUrl: new URL(syncEndpoint).origin, otherStorageUrl: undefined };
   await check("existing user's record", async () => {
     const record = await connectToStorage(home, syncToken())('GET', RECORD_PATH);
