@@ -49,10 +49,12 @@ export async function requestStorageNode({
   const url = new URL(endpointOf(SERVICE_PATTERNS[service] ?? '', { ...user, service }) + path);
   const isLocal = local?.node === user.node;
   const ca = isLocal && local.authorityFile !== undefined ? await readFile(local.authorityFile) : undefined;
-  // The default dispatcher may use an outbound proxy. This one keeps no connection open.
-  const localOptions = isLocal ? { dispatcher: new Agent({ connect: { ca } }), reset: true } : {};
+  // The default dispatcher may use an outbound proxy.
+  const localOptions = isLocal ? { dispatcher: new Agent({ connect: { ca } }) } : {};
   const { statusCode, headers, body } = await request(isLocal ? local.origin + url.pathname + url.search : url, {
     ...localOptions,
+    // The local dispatcher is used once. And a repeated probe must not stay with the node that its name had failed over to.
+    reset: isLocal || method === 'GET',
     method,
     headers: { authorization: storageAuthorization(token, method, url) },
     signal: AbortSignal.timeout(timeoutMs),

@@ -19,8 +19,8 @@ import { createNodeProbe } from './probe.ts';
 
 /** The most that `nodes update --capacity` accepts. Aurora's storage grows by itself, so the node is never full. */
 const NODE_CAPACITY = 999_999_999;
-/** Instances that started before the schema existed retry their connection within seconds. */
-const NODE_TIMEOUT_MS = 120_000;
+/** Instances find the new schema within seconds, but a name that had failed over needs about 90 s to return. */
+const NODE_TIMEOUT_MS = 300_000;
 
 interface SyncSetupOptions {
   readonly json: boolean;
