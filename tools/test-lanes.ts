@@ -66,6 +66,7 @@ export const NOT_QUICK = {
     'test/lib/cdk/library.test.ts',
     'test/lib/image/not-baked.test.ts',
     'test/lib/logs/engine-version.test.ts',
+    'test/lib/stacks/sync-nodes.test.ts',
     'test/stacks/preflight.test.ts',
     // These start a process for each case.
     'test/app/cassandra/node/main.test.ts',
