@@ -65,7 +65,9 @@ export function createStartupSteps({ emulator, operator }: Rehearsal, target: De
 function healthCheckUrls({ registry }: EmulatedAccount, onlyRegion = ''): readonly string[] {
   return registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
     const { FullyQualifiedDomainName: host, ResourcePath: path } = asObject(declared['HealthCheckConfig']);
-    return typeof host === 'string' && host.startsWith(onlyRegion) ? `https://${host}${path}` : [];
+    // A storage node's direct name has no certificate, and `sync init` has already waited for that node.
+    if (typeof host !== 'string' || host.startsWith('direct.')) return [];
+    return host.startsWith(onlyRegion) ? `https://${host}${path}` : [];
   });
 }
 
