@@ -88,10 +88,11 @@ test('a user of each node syncs', async () => {
   deletedUser = await clients.signUp(FIRST_REGION);
   await operate(`nodes update ${SECOND_NODE} --no-closed`);
   stayingUser = await clients.signUp(FIRST_REGION);
-  for (const user of [movedUser, deletedUser, stayingUser]) await clients.storeRecord(SECOND_REGION, user);
   laptop = await openFirefox(movedUser);
   desktop = await openFirefox(movedUser);
   stayingDevice = await openFirefox(stayingUser);
+  // Firefox's first sync deletes all of a user's records, so these come after it.
+  for (const user of [movedUser, deletedUser, stayingUser]) await clients.storeRecord(SECOND_REGION, user);
   await laptop.call('save', 'bank');
   await expectSynced('bank', { from: laptop, to: desktop });
   originalEndpoints = await readEndpoints();
@@ -115,6 +116,11 @@ test('making accounts writable moves nobody, and an account of the lost node can
 
 test('after the evacuation, the running Firefoxes converge, including what they saved during the outage', async () => {
   await followRunbook('Evacuate a lost Sync node');
+  // Storage cannot order two browsers that follow in the same instant, so the laptop goes first.
+  await eventually(async () => {
+    await laptop.call('sync');
+    expect(await laptop.call('endpoint')).toContain(SECOND_NODE);
+  }, RETRIES);
   await expectSynced('ferry', { from: laptop, to: desktop });
   for (const site of ['bank', 'ferry', 'train']) {
     await expectSynced(site, { from: desktop, to: laptop });
