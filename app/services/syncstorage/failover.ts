@@ -13,17 +13,19 @@ import { metricsOf } from '../../platform/metrics.ts';
 import { createAuthentication } from './authentication.ts';
 import { hostNameOf } from './config.ts';
 import { StorageRefused } from './errors.ts';
+import type { IsFirstSyncRunning } from './first-sync.ts';
 import type { NodeSecretsReader } from './node-secrets.ts';
 
 const OUTCOMES = {
   moved: { statusCode: 401, reason: 'the user has moved to this node' },
+  waiting: { statusCode: 503, reason: "the user has moved, but another device's first sync may be running" },
   unavailable: { statusCode: 503, reason: 'only the other node can serve the request' },
 } as const;
 
 export interface Failover {
   isForOtherNode(request: FastifyRequest): boolean;
-  /** Chooses, logs and counts the error response, without reading the body or the store. Never rejects. */
-  refuse(request: FastifyRequest): Promise<StorageRefused>;
+  /** Chooses, logs and counts the error response, without reading the body. Never rejects. */
+  refuse(request: FastifyRequest, isFirstSyncRunning: IsFirstSyncRunning): Promise<StorageRefused>;
 }
 
 interface FailoverOptions {
@@ -49,24 +51,30 @@ export function createFailover({ otherNodeUrl, secrets, now, log }: FailoverOpti
     now,
   });
 
-  const hasMoved = async (request: FastifyRequest) => {
-    if (!request.routeOptions.url?.includes('/1.5/:uid')) return false;
-    // The path still has the old uid, so it is not compared with the token's. Revocations are not checked either: a
-    // 401 is also the right response to a revoked token.
-    return authenticate(request).then(
-      () => true,
-      () => false,
-    );
+  const chooseOutcome = async (request: FastifyRequest, isFirstSyncRunning: IsFirstSyncRunning) => {
+    if (!request.routeOptions.url?.includes('/1.5/:uid')) return 'unavailable';
+    // The path still has the old uid, so it is not compared with the token's.
+    const caller = await authenticate(request).catch(() => undefined);
+    if (caller === undefined) return 'unavailable';
+    try {
+      return (await isFirstSyncRunning(caller)) ? 'waiting' : 'moved';
+    } catch (error) {
+      // A 401 is also the right response to a revoked token.
+      return error instanceof StorageRefused && error.statusCode === 401 ? 'moved' : 'waiting';
+    }
   };
 
   return {
     isForOtherNode: ({ headers }) => hostNameOf(headers.host ?? '') === otherHostName,
-    refuse: async (request) => {
-      const outcome = (await hasMoved(request)) ? 'moved' : 'unavailable';
+    refuse: async (request, isFirstSyncRunning) => {
+      const outcome = await chooseOutcome(request, isFirstSyncRunning);
       const { statusCode, reason } = OUTCOMES[outcome];
       const line = { node: otherNodeUrl, route: request.routeOptions.url, method: request.method, statusCode, reason };
       metrics.count(`failover.${outcome}`);
-      limitedLog(log, line.route)[outcome === 'moved' ? 'info' : 'warn'](line, 'refused a request for the other node');
+      limitedLog(log, line.route)[outcome === 'unavailable' ? 'warn' : 'info'](
+        line,
+        'refused a request for the other node',
+      );
       return new StorageRefused(reason, { statusCode });
     },
   };

@@ -10,7 +10,7 @@ import type { Caller, Task } from './ports.ts';
 import { abortRequest, DISCONNECTED, type RequestEnd, type WatchOptions, watchUntilEnded } from './request-watch.ts';
 import { readBody } from './requests/body.ts';
 import type { UserRequest, UserRoutes } from './routes/routes.ts';
-import { createUserScheduler } from './scheduler.ts';
+import type { RunUserTask } from './scheduler.ts';
 
 export interface RequestHandlerOptions extends WatchOptions {
   /** Finds the user who signed a request. */
@@ -18,6 +18,7 @@ export interface RequestHandlerOptions extends WatchOptions {
   readonly bufferBytesMax?: number;
   /** Triggers garbage collection if memory use has grown too much. */
   readonly collectGarbageIfNeeded: () => void;
+  readonly runUserTask: RunUserTask;
   /** Limits how fast a request's body is read. */
   readonly throttleBody: (request: IncomingMessage) => void;
 }
@@ -26,7 +27,7 @@ type RequestHandler = (request: FastifyRequest, reply: FastifyReply, handleRoute
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
   const admit = createAdmission(options.bufferBytesMax);
-  const runUserTask = createUserScheduler(options.collectGarbageIfNeeded);
+  const { runUserTask } = options;
 
   return (request, reply, handleRoute) => {
     const { user, method, raw } = request;

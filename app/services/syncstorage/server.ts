@@ -13,10 +13,12 @@ import { createConflicts } from './conflicts.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
 import type { Failover } from './failover.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
+import { createFirstSyncCheck } from './first-sync.ts';
 import { INTERNAL_LIMITS, LIMITS } from './limits.ts';
 import type { Caller, RecordStore } from './ports.ts';
 import { createBodyThrottle } from './requests/body.ts';
 import { LAST_MODIFIED, TIMESTAMP } from './responses.ts';
+import { createUserScheduler } from './scheduler.ts';
 import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
 import { formatSyncTime, laterTime, toSyncTime } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
@@ -54,6 +56,10 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   const { log, now, drainMs, tls, store, collectGarbageIfNeeded, failover } = options;
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const report = createFailureLog(log);
+  const runUserTask = createUserScheduler(collectGarbageIfNeeded);
+  const isFirstSyncRunning = createFirstSyncCheck(store.users, runUserTask, now);
+  const sendFailoverError = (reply: FastifyReply) =>
+    void failover?.refuse(reply.request, isFirstSyncRunning).then((error) => void sendError(reply, error));
   const app = createHttpServer({
     log,
     bodyBytesMax: SERVICE_CALL_BYTES_MAX,
@@ -62,7 +68,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     tls,
     onUnroutable: (_error, request, reply) => {
       reply.header(TIMESTAMP, serverTimestamp());
-      if (failover?.isForOtherNode(request)) return sendFailoverError(reply, failover);
+      if (failover?.isForOtherNode(request)) return sendFailoverError(reply);
       report({ statusCode: 404, reason: 'the path cannot be decoded' });
       sendError(reply, new StorageRefused('no such path', { statusCode: 404 }));
     },
@@ -85,7 +91,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     request.query = undefined;
     collectGarbageIfNeeded();
     // Without a call to `done`, no later hook and no route runs.
-    if (failover?.isForOtherNode(request)) return sendFailoverError(reply, failover);
+    if (failover?.isForOtherNode(request)) return sendFailoverError(reply);
     done(request.is404 ? unknownPathError(request, store.addresses) : undefined);
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
@@ -131,7 +137,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
       });
       registerServiceCalls(scope, { ...options, ...serviceCalls, conflicts: ownerConflicts });
     });
-  registerUserRoutes(app, { ...options, connections, report, throttleBody });
+  registerUserRoutes(app, { ...options, connections, report, throttleBody, runUserTask });
   return app;
 }
 
@@ -176,10 +182,6 @@ function toStorageError(thrown: unknown): StorageRefused {
   if (statusCode === 413) return new StorageRefused(message, { statusCode, reason: 'tooLarge' });
   if (statusCode === 401 || statusCode === 415) return new StorageRefused(message, { statusCode });
   return new StorageRefused(message, { statusCode: statusCode < 500 ? 400 : 503 });
-}
-
-function sendFailoverError(reply: FastifyReply, failover: Failover): void {
-  void failover.refuse(reply.request).then((error) => void sendError(reply, error));
 }
 
 function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: StorageRefused): FastifyReply {

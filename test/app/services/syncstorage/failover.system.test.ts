@@ -10,7 +10,7 @@ import { hasFirefox, startFirefox, type TestFirefox } from '../../../../tools/ri
 import { type RecordingForwarder, startRecordingForwarder } from '../../../../tools/rigs/recording-forwarder.ts';
 import { signIn, signUp, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { eventually } from '../../../support/until.ts';
+import { eventually, until } from '../../../support/until.ts';
 import { dataOf } from './support/firefox-data.ts';
 import { startStorageProcess } from './support/storage-process.ts';
 
@@ -130,6 +130,14 @@ function takeStatuses({ exchanges }: RecordingForwarder): number[] {
 
     await nodes('update', oldUrl, '--down');
     await nodes('drain', oldUrl);
+    // The second browser syncs during the first one's upload, as it would after that one's push message.
+    await eventually(async () => {
+      await first.sync();
+      expect((await first.run(readSyncState)).url ?? '').not.toBe(oldEndpoint);
+    }, POLLING);
+    const hasStarted = () => newDns.exchanges.some(({ method }) => method === 'POST');
+    await until("the first browser's upload", hasStarted, { ...POLLING, everyMs: 5 });
+    await second.sync();
     await expectConvergence(browsers, ['before', 'outage-1', 'outage-2']);
     expect(takeStatuses(oldDns).filter((status) => status !== 503)).toEqual([401]);
     const newEndpoint = (await first.run(readSyncState)).url;

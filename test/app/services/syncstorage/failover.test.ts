@@ -104,6 +104,25 @@ test("a valid token neither reads nor changes its own data under the other node'
   expect((await service.user(8)('GET', '/storage/forms/a')).json).toMatchObject({ payload: 'kept' });
 });
 
+const putMetaGlobal = (content: object) =>
+  service.user(8)('PUT', '/storage/meta/global', { body: { payload: JSON.stringify(content) } });
+
+test("a second device follows only after the first one's upload", async () => {
+  await putMetaGlobal({ syncID: 'a', storageVersion: 5 });
+  expect(await send(MOVED_TOKEN)).toEqual(UNAVAILABLE);
+  await putMetaGlobal({ syncID: 'a', storageVersion: 5, engines: { bookmarks: { version: 2, syncID: 'b' } } });
+  expect(await send(MOVED_TOKEN)).toEqual(UNAUTHORIZED);
+});
+
+test('a first sync that never ends holds the other devices back for 30 minutes', async () => {
+  const token = tokenOf({ uid: 8, expires: START / 1000 + 3600 });
+  await putMetaGlobal({ syncID: 'a', storageVersion: 5 });
+  service.clock.ms += 29 * 60_000;
+  expect(await send(token)).toEqual(UNAVAILABLE);
+  service.clock.ms += 2 * 60_000;
+  expect(await send(token)).toEqual(UNAUTHORIZED);
+});
+
 test('responds with 503 if the secrets cannot be read', async () => {
   jest.spyOn(service.secretsReader, 'current').mockRejectedValue(new Error('unreadable'));
   expect(await send(MOVED_TOKEN)).toEqual(UNAVAILABLE);
