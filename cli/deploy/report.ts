@@ -94,8 +94,8 @@ function commandLines(steps: readonly PrintedStep[]): readonly string[] {
   return [
     '',
     'To do this without picl-idp deploy, run these commands in order, and continue only when each has succeeded.',
-    'Any tasks and warnings above are yours to handle, such as deleting a failed stack or restarting Cassandra nodes.',
     'They give no lock, deploy record or rollback, and check neither log routers nor existing users: see docs/aws/cdk-deploy.md.',
+    'Any tasks and warnings above are yours to handle, such as deleting a failed stack or restarting Cassandra nodes.',
     '',
     ...numberedScriptLines(steps),
     '',
