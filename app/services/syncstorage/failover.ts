@@ -18,7 +18,8 @@ import type { NodeSecretsReader } from './node-secrets.ts';
 
 const OUTCOMES = {
   moved: { statusCode: 401, reason: 'the user has moved to this node' },
-  waiting: { statusCode: 503, reason: "the user has moved, but another device's first sync may be running" },
+  waiting: { statusCode: 503, reason: "the user has moved, but another device's first sync is running" },
+  unchecked: { statusCode: 503, reason: 'the user has moved, but their storage cannot be read' },
   unavailable: { statusCode: 503, reason: 'only the other node can serve the request' },
 } as const;
 
@@ -60,7 +61,9 @@ export function createFailover({ otherNodeUrl, secrets, now, log }: FailoverOpti
       return (await isFirstSyncRunning(caller)) ? 'waiting' : 'moved';
     } catch (error) {
       // A 401 is also the right response to a revoked token.
-      return error instanceof StorageRefused && error.statusCode === 401 ? 'moved' : 'waiting';
+      if (error instanceof StorageRefused && error.statusCode === 401) return 'moved';
+      limitedLog(log, String(error)).warn({ err: error }, "cannot read a moved user's storage");
+      return 'unchecked';
     }
   };
 

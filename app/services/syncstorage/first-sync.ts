@@ -14,8 +14,10 @@ import { toSyncTime } from './times.ts';
 
 /** After 30 minutes, the first device is assumed to have given up. */
 const FIRST_SYNC_MAX_MS = 1_800_000;
-/** These reads are outside the limits on requests in flight, so they have their own. */
-const CONCURRENT_READS_MAX = 8;
+/** These reads are outside the limits on requests in flight, so they have their own. Each user gets one. */
+const CONCURRENT_READS_MAX = 512;
+/** Firefox's record has well under 1,000 characters. Parsing megabytes would stall other users. */
+const PAYLOAD_CHARACTERS_MAX = 16_384;
 
 /** @throws StorageRefused, or the store's error */
 export type IsFirstSyncRunning = (caller: Caller) => Promise<boolean>;
@@ -33,6 +35,7 @@ export function createFirstSyncCheck(
     const read = users.record({ ...caller, collection: 'meta' }, 'global');
     const record = await runUserTask(uid, read).finally(() => uidsBeingRead.delete(uid));
     if (record === undefined || record.modified <= toSyncTime(now() - FIRST_SYNC_MAX_MS)) return false;
+    if (record.payload.length > PAYLOAD_CHARACTERS_MAX) return false;
     return Object(tryParseJson(record.payload)).engines === undefined;
   };
 }

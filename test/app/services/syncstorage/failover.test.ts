@@ -114,6 +114,11 @@ test("a second device follows only after the first one's upload", async () => {
   expect(await send(MOVED_TOKEN)).toEqual(UNAUTHORIZED);
 });
 
+test('an oversized meta/global is not parsed', async () => {
+  await putMetaGlobal({ padding: 'x'.repeat(20_000) });
+  expect(await send(MOVED_TOKEN)).toEqual(UNAUTHORIZED);
+});
+
 test('a first sync that never ends holds the other devices back for 30 minutes', async () => {
   const token = tokenOf({ uid: 8, expires: START / 1000 + 3600 });
   await putMetaGlobal({ syncID: 'a', storageVersion: 5 });
