@@ -4,10 +4,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createCa, createNodeCertificate } from '../../../../app/platform/certificates/certificates.ts';
-import type { SyncData } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
+import { createSyncData, type SyncData } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import { withTokenRevocation } from '../../../../app/services/dbwriter/assignments/token-revocation.ts';
 import { summarizeAll } from '../../../../app/services/dbwriter/operator/summary.ts';
 import { openStorageClient } from '../../../../app/services/dbwriter/storage-client.ts';
+import type { UserLookupResult } from '../../../../app/storage/assignment-ports.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { openStoreFixture, SILENT, type StoreFixture } from '../../../support/store-fixture.ts';
@@ -45,7 +46,14 @@ test('a page of accounts shows storage used, and stops asking after a failure', 
     calls += 1;
     throw new StoreUnavailable('timed out');
   };
-  expect(await list(fail)).toEqual(Array(30).fill(null));
+  const reader = { findUser: async () => ({ user: undefined }) as UserLookupResult };
+  const { measure } = createSyncData({
+    reader,
+    storage: fail,
+    accountsHost: 'accounts.example',
+  });
+  expect(await list(measure)).toEqual(Array(30).fill(null));
+  expect(calls).toBeGreaterThan(0);
   expect(calls).toBeLessThanOrEqual(8);
   expect(await list(async () => ({ tabs: 2, forms: 3 }))).toEqual(Array(30).fill(5));
 });
