@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { waitWhile } from '../../waiting.ts';
@@ -90,7 +90,7 @@ function qemuArguments({ name, image, rootDisk, macAddress, memoryMiB }: QemuOpt
   const tap = tapName(PRIMARY_SLOT);
   return [
     ['-display', 'none'],
-    ['-accel', existsSync('/dev/kvm') ? 'kvm' : 'tcg'],
+    ['-accel', hasHardwareKvm() ? 'kvm' : 'tcg'],
     // This model has AES instructions but no AVX, which is slow to emulate.
     ['-cpu', 'Westmere'],
     ['-smp', '2'],
@@ -111,4 +111,9 @@ function qemuArguments({ name, image, rootDisk, macAddress, memoryMiB }: QemuOpt
     ['-chardev', `socket,id=agent,path=${agent},server=on,wait=off`],
     ['-device', 'virtserialport,chardev=agent,name=org.qemu.guest_agent.0'],
   ].flat();
+}
+
+/** With the software backend PVM, `/dev/kvm` exists too, but boots only kernels that were built for it. */
+function hasHardwareKvm(): boolean {
+  return existsSync('/dev/kvm') && /\b(vmx|svm)\b/.test(readFileSync('/proc/cpuinfo', 'utf8'));
 }
