@@ -1,6 +1,7 @@
 /** `picl-idp nodes drain`: unassigns the users of a Sync storage node at a limited rate. */
 
 import { setTimeout } from 'node:timers/promises';
+import { retry } from '../../platform/wait-for-condition.ts';
 import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
@@ -66,16 +67,11 @@ export async function moveUsers(
   writer: Pick<NodeWriter, 'unassignNode'>,
   { service, node, perSecond, printProgress, sleep = setTimeout }: MoveOptions,
 ): Promise<number> {
-  const movePage = async (after: string | undefined, usersMax: number) => {
-    for (let retries = 0; ; retries += 1) {
-      try {
-        return await writer.unassignNode({ service, node, after, usersMax });
-      } catch (error) {
-        if (!(error instanceof StoreUnavailable) || retries >= RETRIES_MAX) throw error;
-        await sleep(RETRY_MS);
-      }
-    }
-  };
+  const movePage = (after: string | undefined, usersMax: number) =>
+    retry(() => writer.unassignNode({ service, node, after, usersMax }), {
+      shouldRetry: (error, attempt) => error instanceof StoreUnavailable && attempt <= RETRIES_MAX,
+      pause: () => sleep(RETRY_MS),
+    });
   const pacedPageSize = Math.min(perSecond, UNASSIGN_BATCH_MAX);
   let pageSize = pacedPageSize;
   let moved = 0;

@@ -3,7 +3,7 @@
 import { askYesNo } from '../../../app/cli/ask.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import { type Output, progressLine } from '../../../app/cli/options.ts';
-import { servingStore, syncNodesOf } from '../../../regions/derived.ts';
+import { otherSyncNode, servingStore } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';
 import { readDatabase } from '../../aws/detached-aurora.ts';
@@ -33,7 +33,7 @@ export async function evacuateAndPrint(
   const { name, account } = environment;
   const { from, perSecond, yes, json } = options;
   const [lost] = selectSyncNodes(environment, from);
-  const survivor = syncNodesOf(environment).find(({ nodeUrl }) => nodeUrl !== lost.nodeUrl);
+  const survivor = otherSyncNode(environment, lost);
   if (survivor === undefined)
     throw new Error(`${name} has only one Sync node: see "Replace a lost Sync region" in docs/runbook.md`);
   const region = survivor.region.name;
