@@ -106,7 +106,7 @@ export async function startServices(context: StartContext): Promise<Started> {
   }
   if (plan.externalAccounts !== undefined) {
     // The status server takes the webhead's place on the main port.
-    const { startStatusServer } = await import('./health/status-server.ts');
+    const { startStatusServer } = await import('./services/status-server.ts');
     const statusContext = { ...context, checkHealth, sharing: runner.sharing() };
     children.push(await startStatusServer(plan.externalAccounts, statusContext));
   }

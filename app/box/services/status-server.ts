@@ -10,10 +10,10 @@ import type { PortSharing } from '../../platform/main-port.ts';
 import { rootPaths } from '../../platform/path-prefix.ts';
 import { createConnectPage } from '../external-accounts/connect-page.ts';
 import type { ExternalAccounts } from '../external-accounts/external-accounts-files.ts';
+import { type CheckHealth, failingNames } from '../health/health.ts';
+import type { MonitoringContext } from '../health/monitoring.ts';
 import { listenHostOf } from '../network/listening.ts';
 import type { Stoppable } from '../processes/shutdown.ts';
-import { type CheckHealth, failingNames } from './health.ts';
-import type { MonitoringContext } from './monitoring.ts';
 
 /** No route of this server reads a body. */
 const BODY_BYTES_MAX = 1024;
