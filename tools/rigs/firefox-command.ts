@@ -6,8 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { writePreferences } from '../../app/box/external-accounts/firefox-preferences.ts';
 import { findFirefox } from '../../app/cli/firefox/installed.ts';
+import { writePreferences } from '../../app/cli/firefox/profile.ts';
 import type { Preferences } from '../../app/platform/firefox-preferences.ts';
 
 interface CommandOptions {

@@ -1,8 +1,6 @@
-/** Builds the preferences that point Firefox at this service, and writes them to a profile. */
+/** Builds the preferences that point Firefox at a box with external accounts. */
 
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { accountPreferences, type Preferences, userJsFile } from '../../platform/firefox-preferences.ts';
+import { accountPreferences, type Preferences } from '../../platform/firefox-preferences.ts';
 import { MOZILLA_ACCOUNTS } from '../options/accounts-service.ts';
 import type { ExternalAccounts } from './external-accounts-files.ts';
 
@@ -23,18 +21,4 @@ export function externalPreferences(externalAccounts: ExternalAccounts): Prefere
     ...(accounts === MOZILLA_ACCOUNTS ? {} : accountPreferences(accounts)),
     ...tokenServerPreference(externalAccounts),
   };
-}
-
-/** Turns off the welcome pages of a new profile. */
-export const NO_WELCOME_PAGES: Preferences = {
-  'browser.aboutwelcome.enabled': false,
-  'browser.shell.checkDefaultBrowser': false,
-  'browser.startup.homepage_override.mstone': 'ignore',
-  'datareporting.policy.dataSubmissionPolicyBypassNotification': true,
-  'termsofuse.bypassNotification': true,
-};
-
-export async function writePreferences(profileFolder: string, preferences: Preferences): Promise<void> {
-  const { path, text } = userJsFile(preferences);
-  await writeFile(join(profileFolder, path), text);
 }

@@ -5,13 +5,14 @@ import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../../box/data-folder/operators-file.ts';
 import { externalAccountsSchema } from '../../box/external-accounts/external-accounts-files.ts';
-import { externalPreferences, NO_WELCOME_PAGES } from '../../box/external-accounts/firefox-preferences.ts';
+import { externalPreferences } from '../../box/external-accounts/firefox-preferences.ts';
 import { MOZILLA_ACCOUNTS } from '../../box/options/accounts-service.ts';
 import { accountPreferences, type Preferences } from '../../platform/firefox-preferences.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { defaultDataFolder } from '../options.ts';
 import { findFirefox } from './installed.ts';
+import { NO_WELCOME_PAGES } from './profile.ts';
 import { runFirefox } from './run.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;

@@ -5,9 +5,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { writePreferences } from '../../box/external-accounts/firefox-preferences.ts';
 import type { Preferences } from '../../platform/firefox-preferences.ts';
 import { acceptCertificate, type ServerCertificate } from './certificate.ts';
+import { writePreferences } from './profile.ts';
 
 /**
  * Flags for starting a separate Firefox instance. On Windows, the launcher must also be told to wait for the browser.
