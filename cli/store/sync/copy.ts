@@ -19,16 +19,19 @@ import { findDifferent, writeRows } from './import.ts';
 const SYNC_KINDS: readonly SyncKind[] = ['uids', 'collections', 'records'];
 const DIGEST_HEX_DIGITS = 32;
 
-export interface CopyContext {
+export interface CopyOptions {
   readonly source: MovableStore;
   readonly target: MovableStore;
-  /** Reads the box's Sync data. */
-  readonly syncExport: SyncExport;
   /** The operator's connection to the target's Sync database. */
   readonly connection: SqlConnection;
   readonly quotaMiB: number;
   readonly now: () => number;
   readonly onNotice: (text: string) => void;
+}
+
+export interface CopyContext extends CopyOptions {
+  /** Reads the box's Sync data. */
+  readonly syncExport: SyncExport;
 }
 
 type OnProgress = (progress: Progress) => void;

@@ -5,30 +5,23 @@
  * which keys the user's data there. The *marker* is the record in which the target stores the state of the move.
  */
 
-import type { ExportPort, MovableStore, SyncMove } from '../../../app/cli/store/ports.ts';
+import type { ExportPort, SyncMove } from '../../../app/cli/store/ports.ts';
 import { assertRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import type { MoveMarker } from '../../../app/storage/move-marker.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import { listNodes, placementsOf, relocate } from './assignments.ts';
-import { type CopyContext, copyAndVerify, eraseCopy, eraseUids } from './copy.ts';
+import { type CopyContext, type CopyOptions, copyAndVerify, eraseCopy, eraseUids } from './copy.ts';
 import { openSyncExport } from './export.ts';
 
-interface SyncMoveOptions {
-  readonly source: MovableStore;
-  readonly target: MovableStore;
+interface SyncMoveOptions extends CopyOptions {
   /** Undefined if the source is not a box. */
   readonly recordsFile: string | undefined;
-  /** The operator's connection to the target's Sync database. */
-  readonly connection: SqlConnection;
-  /** Whether that connection passes through an SSM tunnel. @default false */
+  /** Whether `connection` passes through an SSM tunnel. @default false */
   readonly isTunneled?: boolean;
   /** The URL of the target's storage node. */
   readonly node: string;
   /** The databases of the target's other nodes, by node URL. They get no copied data. @default - none */
   readonly otherNodes?: ReadonlyMap<string, SqlConnection>;
-  readonly quotaMiB: number;
-  readonly now: () => number;
-  readonly onNotice: (text: string) => void;
 }
 
 interface MoveContext extends SyncMoveOptions, CopyContext {
