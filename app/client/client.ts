@@ -8,13 +8,12 @@ import {
   type ClientCredentials,
   deriveTokenKeys,
   openKeyBundle,
-  sessionKeys,
   deriveCredentials as stretchCredentials,
   xor,
 } from './onepw.ts';
 import { createPairingMethods } from './pairing.ts';
 import { createSecurityMethods, recoverKb } from './security.ts';
-import { type ClientRequest, createTransport, type TransportOptions } from './transport.ts';
+import { type ClientRequest, createTransport, sessionKeys, type TransportOptions } from './transport.ts';
 import type {
   AttachedClient,
   BrowserIdPublicKey,

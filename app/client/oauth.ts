@@ -1,7 +1,6 @@
 /** The client's methods for OAuth. */
 
-import { sessionKeys } from './onepw.ts';
-import type { Requests } from './transport.ts';
+import { type Requests, sessionKeys } from './transport.ts';
 import type { AuthorizationParameters, AuthorizationPreview } from './types.ts';
 
 export function createOAuthMethods({ post }: Requests) {

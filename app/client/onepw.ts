@@ -96,7 +96,3 @@ function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
   for (const [index, byte] of left.entries()) difference |= byte ^ (right[index] ?? 0);
   return difference === 0;
 }
-
-export function sessionKeys(sessionToken: string): ClientTokenKeys {
-  return deriveTokenKeys('sessionToken', sessionToken);
-}

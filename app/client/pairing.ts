@@ -1,7 +1,6 @@
 /** The client's methods for pairing a phone by QR code. The caller encrypts the messages. */
 
-import { sessionKeys } from './onepw.ts';
-import type { Requests } from './transport.ts';
+import { type Requests, sessionKeys } from './transport.ts';
 import type { PairingRequest, PairingStatus } from './types.ts';
 
 /** The computer's methods need the session of a login with the reason `phone_pairing`. */

@@ -5,8 +5,8 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import { isTotpCode, normalizeBase32, toBase32 } from '../domain/accounts/base32.ts';
 import { AccountsError } from './errors.ts';
-import { type ClientTokenKeys, deriveTokenKeys, sessionKeys, xor } from './onepw.ts';
-import type { Requests } from './transport.ts';
+import { type ClientTokenKeys, deriveTokenKeys, xor } from './onepw.ts';
+import { type Requests, sessionKeys } from './transport.ts';
 import type { SecurityStatus } from './types.ts';
 
 const RECOVERY_KEY_BYTES = 20;

@@ -5,7 +5,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import { hawkNormalizedString, hawkPayloadPrefix } from '../platform/hawk/normalized.ts';
 import { AccountsError, NetworkError } from './errors.ts';
-import type { ClientTokenKeys } from './onepw.ts';
+import { type ClientTokenKeys, deriveTokenKeys } from './onepw.ts';
 
 const CONTENT_TYPE = 'application/json';
 const ERRNO_TIMESTAMP = 111;
@@ -187,4 +187,9 @@ function payloadHash(body: string): string {
 
 function base64(bytes: Uint8Array): string {
   return btoa(String.fromCharCode(...bytes));
+}
+
+/** Returns the keys that sign the requests of a session. */
+export function sessionKeys(sessionToken: string): ClientTokenKeys {
+  return deriveTokenKeys('sessionToken', sessionToken);
 }

@@ -2,10 +2,10 @@
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { AccountsError } from './errors.js';
 import { createOAuthMethods } from './oauth.js';
-import { deriveTokenKeys, openKeyBundle, sessionKeys, deriveCredentials as stretchCredentials, xor, } from './onepw.js';
+import { deriveTokenKeys, openKeyBundle, deriveCredentials as stretchCredentials, xor, } from './onepw.js';
 import { createPairingMethods } from './pairing.js';
 import { createSecurityMethods, recoverKb } from './security.js';
-import { createTransport } from './transport.js';
+import { createTransport, sessionKeys } from './transport.js';
 const ERRNO_EMAIL_CASE = 120;
 const TIMEOUT_MS = 30_000;
 const RETRIES_MAX = 3;

@@ -1,5 +1,5 @@
 /** The client's methods for OAuth. */
-import type { Requests } from './transport.ts';
+import { type Requests } from './transport.ts';
 import type { AuthorizationParameters, AuthorizationPreview } from './types.ts';
 export declare function createOAuthMethods({ post }: Requests): {
     /** Validates an OAuth request without granting it. */

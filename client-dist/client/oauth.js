@@ -1,5 +1,5 @@
 /** The client's methods for OAuth. */
-import { sessionKeys } from './onepw.js';
+import { sessionKeys } from './transport.js';
 export function createOAuthMethods({ post }) {
     return {
         /** Validates an OAuth request without granting it. */

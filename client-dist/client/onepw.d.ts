@@ -45,4 +45,3 @@ export declare function openKeyBundle(bundleKey: Uint8Array, bundle: string): {
 };
 /** XORs two byte arrays of equal length. Used to wrap and unwrap kB. */
 export declare function xor(left: Uint8Array, right: Uint8Array): Uint8Array;
-export declare function sessionKeys(sessionToken: string): ClientTokenKeys;

@@ -63,6 +63,3 @@ function equalBytes(left, right) {
         difference |= byte ^ (right[index] ?? 0);
     return difference === 0;
 }
-export function sessionKeys(sessionToken) {
-    return deriveTokenKeys('sessionToken', sessionToken);
-}

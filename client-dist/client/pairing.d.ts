@@ -1,5 +1,5 @@
 /** The client's methods for pairing a phone by QR code. The caller encrypts the messages. */
-import type { Requests } from './transport.ts';
+import { type Requests } from './transport.ts';
 import type { PairingRequest, PairingStatus } from './types.ts';
 /** The computer's methods need the session of a login with the reason `phone_pairing`. */
 export declare function createPairingMethods({ get, post }: Requests): {

@@ -1,5 +1,5 @@
 /** The client's methods for pairing a phone by QR code. The caller encrypts the messages. */
-import { sessionKeys } from './onepw.js';
+import { sessionKeys } from './transport.js';
 /** The computer's methods need the session of a login with the reason `phone_pairing`. */
 export function createPairingMethods({ get, post }) {
     const query = (id) => `?id=${encodeURIComponent(id)}`;

@@ -1,6 +1,6 @@
 /** The client's methods for two-step authentication and recovery keys. */
 import { type ClientTokenKeys } from './onepw.ts';
-import type { Requests } from './transport.ts';
+import { type Requests } from './transport.ts';
 import type { SecurityStatus } from './types.ts';
 /** Changes need a session that signed in within 10 minutes, with the second factor if the account has one. */
 export declare function createSecurityMethods({ get, post }: Requests): {

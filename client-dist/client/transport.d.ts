@@ -1,5 +1,5 @@
 /** The client's HTTP transport: Hawk signing, timeouts and safe retries. */
-import type { ClientTokenKeys } from './onepw.ts';
+import { type ClientTokenKeys } from './onepw.ts';
 export interface TransportOptions {
     /** The service's public URL. Each request's MAC covers the host and port. */
     readonly url: string;
@@ -34,3 +34,5 @@ export interface Requests {
     post<Result>(path: string, body: Readonly<Record<string, unknown>>, token?: ClientTokenKeys): Promise<Result>;
 }
 export declare function createTransport(options: TransportOptions): Transport;
+/** Returns the keys that sign the requests of a session. */
+export declare function sessionKeys(sessionToken: string): ClientTokenKeys;

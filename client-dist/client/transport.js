@@ -4,6 +4,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import { hawkNormalizedString, hawkPayloadPrefix } from '../platform/hawk/normalized.js';
 import { AccountsError, NetworkError } from './errors.js';
+import { deriveTokenKeys } from './onepw.js';
 const CONTENT_TYPE = 'application/json';
 const ERRNO_TIMESTAMP = 111;
 const ERRNO_TOO_MANY = 114;
@@ -144,4 +145,8 @@ function payloadHash(body) {
 }
 function base64(bytes) {
     return btoa(String.fromCharCode(...bytes));
+}
+/** Returns the keys that sign the requests of a session. */
+export function sessionKeys(sessionToken) {
+    return deriveTokenKeys('sessionToken', sessionToken);
 }
