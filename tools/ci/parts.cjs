@@ -25,7 +25,7 @@ const DEFAULT = {
     triggers: [
       '{Dockerfile,.dockerignore,Caddyfile,LICENSE,compose*.yaml}',
       'app/{box,cli,platform}/**',
-      'cli/release/**',
+      'cli/{project,release}/**',
     ],
   },
   'cassandra-core': {
@@ -45,7 +45,7 @@ const FULL = {
     triggers: [
       'app/{box,cli,client,host,loadtest,mail,platform,services}/**',
       'app/cassandra/node/**',
-      '{bin,cli}/**',
+      '{bin,cli,lib,regions}/**',
       'tools/{loadtest,rehearse,trial}{.ts,/**}',
       'tools/{moto,opensearch}/**',
       'tools/unpack-log-agent.sh',
@@ -81,7 +81,7 @@ const FULL = {
     timeoutMinutes: 60,
     triggers: [
       'app/{box,storage}/**',
-      'app/cli/store/**',
+      'app/cli/{backup,store}/**',
       'app/services/{dbwriter,syncstorage}/**',
       'cli/{deploy,escrow,mysql,store}/**',
       'lib/mysql/**',
@@ -110,7 +110,13 @@ const FULL = {
   },
   rehearsal: {
     timeoutMinutes: 300,
-    triggers: ['{lib,regions}/**', 'app/host/**', 'cli/{backups,deploy}/**', 'tools/{moto/**,rehearse/**,rehearse.ts}'],
+    triggers: [
+      '{lib,regions}/**',
+      'app/host/**',
+      'app/cli/backup/s3.ts',
+      'cli/{backups,deploy}/**',
+      'tools/{moto/**,rehearse/**,rehearse.ts}',
+    ],
   },
   drills: {
     timeoutMinutes: 180,
@@ -124,7 +130,7 @@ const FULL = {
   arm64: { timeoutMinutes: 90, triggers: ['lib/image/**', 'cli/release/**'] },
   'cassandra-production': {
     timeoutMinutes: 120,
-    triggers: [PINS, 'app/cassandra/node/configuration/**', 'cli/cassandra/**'],
+    triggers: [PINS, 'app/cassandra/node/**', 'cli/cassandra/**'],
   },
   'vm-box': { timeoutMinutes: 180, triggers: FIRST_BOOT },
   'vm-cassandra': {

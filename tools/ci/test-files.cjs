@@ -113,7 +113,7 @@ const MOVED_FILES = {
       'test/cli/{account-setup,backups,cassandra,destroy,doctor,images,init,keys,prune}/**',
       'test/cli/deploy/{account-picture,box,failed-creation,refusals}.system.test.ts',
       'test/cli/guard/command.system.test.ts',
-      'test/cli/{logs-session,smoke-test,synth}.system.test.ts',
+      'test/cli/{logs-session,smoke-test}.system.test.ts',
       'test/docs/**',
       'test/e2e/chaos/{kill-one-process,neighbours}.system.test.ts',
       'test/e2e/firefox/{behind-nginx,external-accounts,lost-disk,moving-profile}.system.test.ts',

@@ -91,6 +91,19 @@ describe('the globs', () => {
     expect([...missing]).toEqual([]);
   });
 
+  // The folder of these tests does not show that they run this code.
+  test.each([
+    ['lib/stacks/data-stack.ts', 'test/cli/synth.system.test.ts'],
+    ['regions/prod.ts', 'test/cli/deploy/refusals.system.test.ts'],
+    ['app/cli/backup/mysql.ts', 'test/app/box/mysql.system.test.ts'],
+    ['app/cli/backup/s3.ts', 'test/cli/backups/box.system.test.ts'],
+    ['cli/project/git.ts', 'test/e2e/container/container.system.test.ts'],
+    ['app/cassandra/node/main.ts', 'test/e2e/first-boot/cassandra-arguments.ring.test.ts'],
+  ])('select, for %s, the part of %s', (source, testPath) => {
+    expect(files).toEqual(expect.arrayContaining([source, testPath]));
+    expect(partsNeededBy([source], new Map())).toContain(partOf(testPath));
+  });
+
   /** Expands each `{a,b}`, so that one live alternative cannot hide a dead one. */
   function alternativesOf(glob: string): readonly string[] {
     const [group, choices] = /\{([^{}]*)\}/.exec(glob) ?? [];
