@@ -166,4 +166,12 @@ const DEFAULT_PARTS = /** @type {readonly Part[]} */ (Object.keys(DEFAULT));
 const FULL_PARTS = /** @type {readonly Part[]} */ (Object.keys(FULL));
 const ALL_PARTS = [...DEFAULT_PARTS, ...FULL_PARTS];
 
-module.exports = { ALL_PARTS, DEFAULT_PARTS, FULL_PARTS, PARTS, TRIGGERS_OF_ALL_PARTS, TRIGGERS_OF_DEFAULT_PARTS };
+module.exports = {
+  ALL_PARTS,
+  DEFAULT_PARTS,
+  FULL_PARTS,
+  PARTS,
+  PRODUCT,
+  TRIGGERS_OF_ALL_PARTS,
+  TRIGGERS_OF_DEFAULT_PARTS,
+};

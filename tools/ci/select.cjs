@@ -4,16 +4,23 @@
 const { dirname } = require('node:path');
 const { indexDependents } = require('./dependents.cjs');
 const { matchesAny } = require('./globs.cjs');
-const { ALL_PARTS, DEFAULT_PARTS, PARTS, TRIGGERS_OF_ALL_PARTS, TRIGGERS_OF_DEFAULT_PARTS } = require('./parts.cjs');
+const {
+  ALL_PARTS,
+  DEFAULT_PARTS,
+  PARTS,
+  PRODUCT,
+  TRIGGERS_OF_ALL_PARTS,
+  TRIGGERS_OF_DEFAULT_PARTS,
+} = require('./parts.cjs');
 const { drivesFirefox, partOf } = require('./test-files.cjs');
 
 /** @typedef {import('./parts.cjs').Part} Part */
 
-/** Nearly every test reaches nearly all of this code through the services, so only the triggers count for it. */
-const PRODUCT_FILE = /^(app|bin|cli|lib|regions)\//;
-
 /** @param {string} path */
 const isTest = (path) => path.startsWith('test/') && path.endsWith('.test.ts');
+
+/** @param {string} path */
+const isCiFile = (path) => matchesAny(path, TRIGGERS_OF_DEFAULT_PARTS);
 
 /**
  * Returns the files directly in the nearest folder above a path that has any, other than the path itself.
@@ -37,7 +44,8 @@ function partsNeededBy(changedPaths, code) {
 
   /** @param {string} path */
   function filesAffectedBy(path) {
-    if (PRODUCT_FILE.test(path) || isTest(path)) return [path];
+    // Nearly every test reaches nearly all product code through the services, so only the triggers count for it.
+    if (matchesAny(path, PRODUCT) || isTest(path)) return [path];
     // Code often computes the paths of its data files and child programs, so assume that nearby code uses them.
     const isData = /^(test|tools\/[^/]+)\//.test(path) && !/\.(ts|cjs|md)$/.test(path);
     const isUnreferenced = path.startsWith('test/') && code.has(path) && dependentsOf(path).length === 0;
@@ -56,8 +64,8 @@ function partsNeededBy(changedPaths, code) {
   }
 
   if (changedPaths.some((path) => matchesAny(path, TRIGGERS_OF_ALL_PARTS))) return ALL_PARTS;
-  const otherPaths = changedPaths.filter((path) => !matchesAny(path, TRIGGERS_OF_DEFAULT_PARTS));
-  const needed = new Set(otherPaths.length < changedPaths.length ? DEFAULT_PARTS : []);
+  const needed = new Set(changedPaths.some(isCiFile) ? DEFAULT_PARTS : []);
+  const otherPaths = changedPaths.filter((path) => !isCiFile(path));
   for (const path of new Set(otherPaths.flatMap(filesAffectedBy)))
     for (const part of partsTriggeredBy(path)) needed.add(part);
   return ALL_PARTS.filter((part) => needed.has(part));

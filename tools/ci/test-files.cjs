@@ -49,7 +49,7 @@ const NOT_QUICK = {
  * Globs of the files that belong to another part than the rest of their lane. The first match wins.
  * @type {Readonly<Record<Lane, Partial<Record<Part, readonly string[]>>>>}
  */
-const MOVED_FILES = {
+const PART_EXCEPTIONS = {
   plain: NOT_QUICK,
   system: {
     mysql: [
@@ -165,8 +165,8 @@ function laneOf(path) {
  */
 function partOf(path) {
   const lane = laneOf(path);
-  const moved = Object.entries(MOVED_FILES[lane]).find(([, globs]) => matchesAny(path, globs));
-  return /** @type {Part | undefined} */ (moved?.[0]) ?? PART_OF_LANE[lane];
+  const exception = Object.entries(PART_EXCEPTIONS[lane]).find(([, globs]) => matchesAny(path, globs));
+  return /** @type {Part | undefined} */ (exception?.[0]) ?? PART_OF_LANE[lane];
 }
 
 /**
@@ -178,4 +178,4 @@ function drivesFirefox(path, text) {
   return laneOf(path) === 'system' && text.includes('hasFirefox()');
 }
 
-module.exports = { MOVED_FILES, NOT_QUICK, SUFFIXED_LANES, drivesFirefox, laneOf, partOf };
+module.exports = { PART_EXCEPTIONS, NOT_QUICK, SUFFIXED_LANES, drivesFirefox, laneOf, partOf };

@@ -13,7 +13,7 @@ import {
   TRIGGERS_OF_DEFAULT_PARTS,
 } from '../../../tools/ci/parts.cjs';
 import { partsNeededBy } from '../../../tools/ci/select.cjs';
-import { drivesFirefox, MOVED_FILES, partOf } from '../../../tools/ci/test-files.cjs';
+import { drivesFirefox, PART_EXCEPTIONS, partOf } from '../../../tools/ci/test-files.cjs';
 
 describe('a change', () => {
   const imports = (path: string) => `import '${path}';`;
@@ -114,7 +114,7 @@ describe('the globs', () => {
   test.each([
     ['that trigger one part', Object.values(PARTS).flatMap(({ triggers }) => triggers)],
     ['that trigger several parts', [...TRIGGERS_OF_ALL_PARTS, ...TRIGGERS_OF_DEFAULT_PARTS]],
-    ['that assign tests to parts', Object.values(MOVED_FILES).flatMap((parts) => Object.values(parts).flat())],
+    ['that assign tests to parts', Object.values(PART_EXCEPTIONS).flatMap((parts) => Object.values(parts).flat())],
   ])('%s each match a file', (_name, globs) => {
     const alternatives = [...new Set(globs.flatMap(alternativesOf))];
     expect(alternatives.filter((glob) => !files.some((path) => matchesAny(path, [glob])))).toEqual([]);
