@@ -1,7 +1,8 @@
 // @ts-check
 /**
  * The parts of CI, in the order in which they run. `triggers` are globs of the files whose changes need a part.
- * `timeoutMinutes` limits its job on GitHub, including the installation, and only has to catch a hang.
+ * `timeoutMinutes` limits its job on GitHub, including the installation. It only has to catch a hang, so it is at
+ * least three times the part's duration in docs/benchmarks.md.
  */
 
 const PRODUCT = ['{app,bin,cli,lib,regions}/**'];
@@ -19,7 +20,7 @@ const DEFAULT = {
   check: { timeoutMinutes: 20, triggers: ['**'] },
   plain: { timeoutMinutes: 30, triggers: ['**'] },
   slow: { timeoutMinutes: 30, triggers: [...PRODUCT, 'docs/**', 'README.md', 'cdk.json', 'tools/{*,ci/**}'] },
-  system: { timeoutMinutes: 45, triggers: [...PRODUCT, 'client-dist/**', 'cdk.json', 'tsconfig.client.json'] },
+  system: { timeoutMinutes: 60, triggers: [...PRODUCT, 'client-dist/**', 'cdk.json', 'tsconfig.client.json'] },
   container: {
     timeoutMinutes: 30,
     triggers: [
@@ -41,7 +42,7 @@ const FULL = {
     triggers: [...PRODUCT, 'tools/{bench,prove}/**', 'tools/{loadtest,rehearse,trial}{.ts,/**}'],
   },
   'system-extra': {
-    timeoutMinutes: 150,
+    timeoutMinutes: 120,
     triggers: [
       'app/{box,cli,client,host,loadtest,mail,platform,services}/**',
       'app/cassandra/node/**',
@@ -64,7 +65,7 @@ const FULL = {
     ],
   },
   'newest-firefox': {
-    timeoutMinutes: 90,
+    timeoutMinutes: 45,
     triggers: [
       'app/{box,client}/**',
       'app/cli/{backup,firefox}/**',
@@ -74,11 +75,11 @@ const FULL = {
     ],
   },
   cassandra: {
-    timeoutMinutes: 75,
+    timeoutMinutes: 90,
     triggers: [...CASSANDRA, 'app/{box,loadtest}/**', 'app/services/dbwriter/**', 'cli/cassandra/**', 'tools/prove/**'],
   },
   mysql: {
-    timeoutMinutes: 60,
+    timeoutMinutes: 90,
     triggers: [
       'app/{box,storage}/**',
       'app/cli/{backup,store}/**',
@@ -89,7 +90,7 @@ const FULL = {
     ],
   },
   package: {
-    timeoutMinutes: 60,
+    timeoutMinutes: 45,
     triggers: [
       '{bin,client-dist}/**',
       'cli/{picl-idp.ts,node-version.cjs}',
@@ -100,11 +101,11 @@ const FULL = {
     ],
   },
   benchmarks: {
-    timeoutMinutes: 60,
+    timeoutMinutes: 30,
     triggers: ['tools/{bench/**,loadtest/**,loadtest.ts}', 'app/loadtest/**', 'app/services/*/config.ts'],
   },
   proofs: {
-    timeoutMinutes: 90,
+    timeoutMinutes: 120,
     // Repair, backup, restore, membership, TTLs and pruning.
     triggers: [...CASSANDRA, 'app/storage/journal/**', 'cli/cassandra/**', 'tools/prove/**'],
   },
@@ -119,7 +120,7 @@ const FULL = {
     ],
   },
   drills: {
-    timeoutMinutes: 180,
+    timeoutMinutes: 240,
     triggers: [
       'cli/{escrow,store}/**',
       'cli/{cassandra/ring,mysql/restore}/**',
@@ -127,14 +128,14 @@ const FULL = {
       'lib/cassandra/**',
     ],
   },
-  arm64: { timeoutMinutes: 90, triggers: ['lib/image/**', 'cli/release/**'] },
+  arm64: { timeoutMinutes: 30, triggers: ['lib/image/**', 'cli/release/**'] },
   'cassandra-production': {
-    timeoutMinutes: 120,
+    timeoutMinutes: 45,
     triggers: [PINS, 'app/cassandra/node/**', 'cli/cassandra/**'],
   },
-  'vm-box': { timeoutMinutes: 180, triggers: FIRST_BOOT },
+  'vm-box': { timeoutMinutes: 60, triggers: FIRST_BOOT },
   'vm-cassandra': {
-    timeoutMinutes: 180,
+    timeoutMinutes: 60,
     triggers: [...FIRST_BOOT, 'app/cassandra/node/identity/**', 'app/host/log-agent/**'],
   },
 };
