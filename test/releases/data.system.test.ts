@@ -19,7 +19,7 @@ import {
   requestOauthToken,
 } from './users.ts';
 
-const STEP_MS = 120_000;
+const STEP_MS = 900_000;
 const NEW_PASSWORD = 'a pässword of today';
 
 describe.each(RELEASES)('the data of %s', (release) => {

@@ -1,21 +1,27 @@
 /** Unpacks a release's data folder and starts the current box on it. */
 
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { findPorts, PortTaken } from '../../app/box/network/ports.ts';
+import { findPorts } from '../../app/box/network/ports.ts';
 import { startBox, type TestBox } from '../../tools/rigs/box.ts';
-import { type FixtureStore, fileOf, unpack } from './released.ts';
+import { eventually } from '../support/until.ts';
+import { type FixtureStore, fileOf, unpack, usersOf } from './released.ts';
 
-/** A connection that happened to use the port keeps it in TIME_WAIT for a minute. */
-const PORT_TIMEOUT_MS = 90_000;
+/** Another test's box may have the same ports, and Cassandra can take minutes to start. */
+const PORT_TIMEOUT_MS = 600_000;
 
 export interface DataCopy {
   readonly folder: string;
   /** The box's original port, which is part of its signatures and service user ids. */
   readonly port: number;
+  /** The port of the storage node to which its users are assigned. */
+  readonly storagePort: number;
+  readonly hasRecords: boolean;
   remove(): Promise<void>;
 }
 
@@ -26,7 +32,14 @@ export async function copyData(release: string, store: FixtureStore = 'sqlite'):
   const folder = join(parent, 'data');
   if (store === 'sqlite') touchSessions(join(folder, 'accounts.sqlite'));
   const { accountsUrl } = JSON.parse(readFileSync(join(folder, 'operators.json'), 'utf8'));
-  return { folder, port: Number(new URL(accountsUrl).port), remove: () => rm(parent, { recursive: true }) };
+  const { sync_node: node = '', records } = usersOf(release, store).find(({ sync_node }) => sync_node) ?? {};
+  return {
+    folder,
+    port: Number(new URL(accountsUrl).port),
+    storagePort: Number(new URL(node).port),
+    hasRecords: records !== undefined,
+    remove: () => rm(parent, { recursive: true }),
+  };
 }
 
 /** Refresh tokens and sessions without a device expire after four weeks of inactivity. */
@@ -36,19 +49,29 @@ function touchSessions(file: string): void {
   sqlite.close();
 }
 
-/** Starts the current box on the release's original port. */
-export async function startOn({ folder, port }: DataCopy, storeOptions: readonly string[] = []): Promise<TestBox> {
-  const deadline = Date.now() + PORT_TIMEOUT_MS;
-  for (;;) {
-    try {
-      await findPorts({ port });
-      return await startBox({
-        dataFolder: folder,
-        parameters: ['--port', String(port), ...storeOptions],
-        readyTimeoutMs: 600_000,
-      });
-    } catch (error) {
-      if (!(error instanceof PortTaken) || Date.now() > deadline) throw error;
-    }
-  }
+/**
+ * Starts the current box on the release's original ports, once they are free. The box must find the storage port by
+ * itself, as it does after an upgrade.
+ */
+export async function startOn(data: DataCopy, storeOptions: readonly string[] = []): Promise<TestBox> {
+  const { folder, port, storagePort, hasRecords } = data;
+  await using _lock = await eventually(() => lockStart(storagePort), { timeoutMs: PORT_TIMEOUT_MS });
+  // Without records, the storage port may stay busy. It is the default one, which a developer's own box uses.
+  const storage = hasRecords ? storagePort : undefined;
+  await eventually(() => findPorts({ port, storage }), { timeoutMs: PORT_TIMEOUT_MS });
+  return await startBox({
+    dataFolder: folder,
+    parameters: ['--port', String(port), ...storeOptions],
+    readyTimeoutMs: 600_000,
+  });
+}
+
+/**
+ * Keeps two tests from finding the same ports free, before either box has bound them. The lock is an abstract socket.
+ * @throws if another test holds the lock
+ */
+async function lockStart(storagePort: number): Promise<AsyncDisposable> {
+  const lock = createServer().listen(`\0picl-idp-released-${storagePort}`);
+  await once(lock, 'listening');
+  return lock;
 }

@@ -31,7 +31,8 @@ import { until } from '../../../support/until.ts';
 
 jest.setTimeout(180_000);
 
-const PORTS = ['--port', '0', '--mail-port', '0'];
+/** A release's data folder names its storage port, which the tests in `test/releases` need. */
+const PORTS = ['--port', '0', '--mail-port', '0', '--storage-port', '0'];
 const WRITTEN = 'wrote and verified the backup';
 /** Has accounts schema 6 and records schema 1. */
 const OLD_RELEASE = '3c2abfa';
@@ -49,7 +50,7 @@ beforeEach(() => {
 afterEach(() => box?.stop({ keepData: true }));
 
 async function start(parameters: readonly string[] = []): Promise<void> {
-  box = await startBox({ dataFolder, parameters: ['--backups', folder, ...parameters] });
+  box = await startBox({ dataFolder, parameters: [...PORTS, '--backups', folder, ...parameters] });
 }
 
 const refusal = (backups = folder) => runStart([...PORTS, '--data', dataFolder, '--backups', backups]);
@@ -155,7 +156,7 @@ test('a597e2b keeps using the history, and its admin token survives the next upg
   const programs = tempDir();
   for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('a597e2b', archive), programs);
   const command = [process.execPath, join(programs, 'picl-idp.js'), 'start'] as const;
-  box = await startBox({ command, dataFolder, parameters: ['--backups', folder, '--admin', '--no-mail'] });
+  box = await startBox({ command, dataFolder, parameters: [...PORTS, '--backups', folder, '--admin', '--no-mail'] });
   const token = await revealToken(box);
   const lastName = async () => (await (await signInAsAdmin(box, token)).call('status')).body.backups.last.name;
   expect([await lastName()]).toEqual(readdirSync(folder));
