@@ -43,10 +43,10 @@ export type RequestedPort =
 const MAX_BIND_ATTEMPTS = 50;
 /**
  * The range for random ports. It lies below the ephemeral range, so the kernel cannot assign a chosen port to another
- * socket before our process binds it.
+ * socket before our process binds it. It also avoids the fixed ports of the data folders in `test/releases`.
  */
-const RANDOM_PORTS_START = 20_000;
-const RANDOM_PORTS_END = 28_000;
+const RANDOM_PORTS_START = 11_000;
+const RANDOM_PORTS_END = 19_000;
 /** How long a random port stays reserved. This is longer than a process takes to start. */
 const RESERVED_MS = 120_000;
 

@@ -5,11 +5,14 @@ import { findPorts } from '../../../../app/box/network/ports.ts';
 import { loadBoxConfig } from '../../../../app/box/options/options.ts';
 import { tokenServerPort } from '../../../../app/box/prepare-start.ts';
 
-test('a free port is below the ephemeral range, and is not found again while its process starts', async () => {
+/** Of the data folders in `test/releases`, apart from the default storage port. */
+const LOWEST_RELEASED_PORT = 19_400;
+
+test('a free port is below the ephemeral and the released ports, and is not found again while its process starts', async () => {
   const ports: number[] = [];
   // Without the reservation, 300 random ports would have a duplicate in 99 of 100 runs.
   while (ports.length < 300) ports.push((await findPorts({ one: 0 })).one);
-  expect(Math.max(...ports)).toBeLessThan(32_768);
+  expect(Math.max(...ports)).toBeLessThan(LOWEST_RELEASED_PORT);
   if (process.platform === 'linux') expect(new Set(ports).size).toBe(300);
 });
 
