@@ -46,9 +46,10 @@ afterAll(() => void outboundProxy.close());
 async function start(dataFolder: string, parameters: readonly string[], environment = {}): Promise<void> {
   const proxy = `http://127.0.0.1:${(outboundProxy.address() as AddressInfo).port}`;
   const variables = { HTTP_PROXY: proxy, HTTPS_PROXY: proxy, NODE_USE_ENV_PROXY: '1', NO_PROXY: '', no_proxy: '' };
+  const portOptions = ['--port', ports.main, '--token-port', 0, '--storage-port', ports.storage].map(String);
   box = await startBox({
     dataFolder,
-    parameters: ['--port', String(ports.main), '--no-mail', ...parameters],
+    parameters: [...portOptions, '--no-mail', ...parameters],
     environment: { ...variables, http_proxy: proxy, https_proxy: proxy, ...environment },
   });
 }
@@ -150,13 +151,7 @@ test.each([
 
 describe.each(FORMS)('in %s', (_name, form) => {
   test('the services trust each other with --https', async () => {
-    const storageOptions = [
-      '--storage-port',
-      String(ports.storage),
-      '--storage-url',
-      `https://127.0.0.1:${ports.storage}`,
-    ];
-    await start(tempDir(), [...form, '--https', ...storageOptions]);
+    await start(tempDir(), [...form, '--https', '--storage-url', `https://127.0.0.1:${ports.storage}`]);
     const client = accountsClient();
     const { sessionToken } = await client.createAccount(ANA);
     const storage = await openStorageOf(client, sessionToken);
@@ -235,7 +230,7 @@ describe('one process', () => {
     const accounts = await startAccountsStandIn();
     try {
       const url = `http://127.0.0.1:${ports.storage}`;
-      await start(tempDir(), ['--accounts', accounts.url, '--url', url, '--storage-port', String(ports.storage)]);
+      await start(tempDir(), ['--accounts', accounts.url, '--url', url]);
       await viaMainPort(`${url}/__heartbeat__`);
       const warning = 'status 404 is not from the token server; forward every path to the main port (--port)';
       await until('the warning', () => box.logs().includes(warning));

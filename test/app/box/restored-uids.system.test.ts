@@ -5,10 +5,10 @@ import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from '@jest/globals';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { storageAuthorization } from '../../../app/box/node-secrets/node-request.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
@@ -29,12 +29,12 @@ async function upload(user: SyncUser) {
 }
 
 test('no restore gives a new user the uid of another', async () => {
-  const { port } = await findPorts({ port: 0 });
+  const { options } = await fixedPorts();
   const dataFolder = join(folder, 'data');
   const accounts = join(dataFolder, 'accounts.sqlite');
   const records = join(dataFolder, 'records.sqlite');
   const withBox = async <Result>(work: (box: TestBox) => Promise<Result>) => {
-    const box = await startBox({ dataFolder, parameters: ['--port', String(port)] });
+    const box = await startBox({ dataFolder, parameters: options });
     return work(box).finally(() => box.stop({ keepData: true }));
   };
   const signUp = (name: string) => withBox(async (box) => upload(await createSyncUser(box, `${name}@example.org`)));

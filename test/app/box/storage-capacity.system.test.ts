@@ -2,16 +2,16 @@
 
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { startBox } from '../../../tools/rigs/box.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { createSyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 test('a box admits as many users as its latest start allows', async () => {
-  const { port } = await findPorts({ port: 0 });
+  const ports = await fixedPorts();
   const dataFolder = join(tempDir(), 'data');
   const tokenStatuses = async (capacity: number, names: readonly string[], options: readonly string[] = []) => {
-    const parameters = ['--port', String(port), '--storage-capacity', String(capacity), ...options];
+    const parameters = [...ports.options, '--storage-capacity', String(capacity), ...options];
     const box = await startBox({ dataFolder, parameters });
     try {
       const statuses: number[] = [];

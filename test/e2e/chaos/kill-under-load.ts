@@ -2,9 +2,9 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { createRandom, type Random } from '../../../tools/prove/workload/random.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { SEED } from '../../support/seed.ts';
 import { until } from '../../support/until.ts';
 import { startWorkload } from './workload.ts';
@@ -28,8 +28,7 @@ interface KillOptions {
 }
 
 export async function killUnderLoad({ form, kills, boxKilledEvery, programs }: KillOptions): Promise<void> {
-  const ports = await findPorts({ port: 0, 'token-port': 0, 'storage-port': 0 });
-  const parameters = [...form, ...Object.entries(ports).flatMap(([name, port]) => [`--${name}`, String(port)])];
+  const parameters = [...form, ...(await fixedPorts()).options];
   let box = await startBox({ parameters });
   const { accountsUrl, dataFolder } = box;
   const workload = await startWorkload(accountsUrl, { renamers: RENAMERS });

@@ -4,12 +4,12 @@ import { execFileSync, execSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox } from '../../../tools/rigs/firefox.ts';
 import { signUp, startSyncingFirefox, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 import { revealToken, signInAsAdmin } from '../../support/admin.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(600_000);
@@ -38,8 +38,7 @@ function mountDisk(mountPoint: string, cleanup: AsyncDisposableStack): void {
   const dataFolder = join(root, 'data');
   const backups = join(root, 'usb disk/backups');
   mountDisk(join(root, 'usb disk'), cleanup);
-  const ports = await findPorts({ '--port': 0, '--token-port': 0, '--storage-port': 0 });
-  const portOptions = Object.entries(ports).flat().map(String);
+  const { options: portOptions } = await fixedPorts();
   const start = (...options: readonly string[]) =>
     startBox({ dataFolder, parameters: [...portOptions, '--admin', ...options] });
   let box = await start();

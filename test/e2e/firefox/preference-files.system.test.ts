@@ -4,11 +4,11 @@ import { appendFileSync, copyFileSync, cpSync, existsSync, readFileSync, writeFi
 import { basename, dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { externalPreferences } from '../../../app/box/external-accounts/firefox-preferences.ts';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { autoConfigFiles } from '../../../app/platform/firefox-preferences.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { signIn, signUp, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(240_000);
@@ -47,8 +47,8 @@ const FILE_NAMES = ['user.js', 'autoconfig.js', 'firefox.cfg'];
 
   beforeAll(async () => {
     boxes.local = await startBox();
-    const { port } = await findPorts({ port: 0 });
-    const address = ['--port', String(port), '--url', `http://127.0.0.1:${port}/sync`];
+    const { port, options } = await fixedPorts();
+    const address = [...options, '--url', `http://127.0.0.1:${port}/sync`];
     boxes.external = await startBox({
       parameters: ['--accounts', boxes.local.accountsUrl, '--sign-up', 'open', ...address],
     });

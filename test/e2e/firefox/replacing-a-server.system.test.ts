@@ -1,11 +1,11 @@
 /** An empty box replaces the Sync server of a signed-in Firefox, whose token URL has the path of the Python server. */
 
 import { describe, expect, jest, test } from '@jest/globals';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { startBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox } from '../../../tools/rigs/firefox.ts';
 import { signIn, signUp, syncs } from '../../../tools/rigs/syncing-firefox.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(240_000);
@@ -21,9 +21,9 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
       cleanup.adopt(part, async () => void (await part.stop()));
     const accounts = stopLater(await startBox());
     await signUp(accounts, ANA);
-    const { port } = await findPorts({ port: 0 });
+    const { port, options } = await fixedPorts();
     const url = `http://127.0.0.1:${port}`;
-    const parameters = ['--accounts', accounts.accountsUrl, '--sign-up', 'open', '--port', String(port), '--url', url];
+    const parameters = ['--accounts', accounts.accountsUrl, '--sign-up', 'open', ...options, '--url', url];
     const preferences = { 'services.sync.tokenServerURI': `${url}/token/1.0/sync/1.5` };
     const openProfile = async (profileFolder: string) =>
       stopLater(await startFirefox({ accountsUrl: accounts.accountsUrl, preferences, profileFolder }));
