@@ -3,9 +3,9 @@
 import { spawn } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { expect, jest, test } from '@jest/globals';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { stopProcess } from '../../../tools/service-process.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 
@@ -16,8 +16,8 @@ test.each([
   ['separate processes', ['--processes', '1']],
 ])('in %s, it starts, serves, writes its log files and stops cleanly', async (_name, parameters) => {
   const folder = tempDir();
-  const { port } = await findPorts({ port: 0 });
-  const ports = ['--port', String(port), '--mail-port', '0', '--token-port', '0', '--storage-port', '0'];
+  const { port, options } = await fixedPorts();
+  const ports = [...options, '--mail-port', '0'];
   const box = spawn(process.execPath, ['cli/start.ts', '--data', folder, ...ports, ...parameters]);
   box.stdout.destroy();
   box.stderr.destroy();

@@ -2,7 +2,6 @@
 
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import type { Browser } from 'playwright-core';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
@@ -10,6 +9,7 @@ import { hasBrowser, startBareBrowser } from '../../../tools/rigs/browser.ts';
 import { hasFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { startSyncingFirefox, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
 import { enroll, totpCode } from '../../support/authenticator.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { readBookmarks, scanScreenshot, simulatePhone } from '../../support/simulated-phone.ts';
 
 jest.setTimeout(180_000);
@@ -22,8 +22,7 @@ const BOOKMARK = { title: 'Seen on the phone', url: 'https://example.org/paired'
   let firefox: TestFirefox;
   let chromium: Browser;
   beforeAll(async () => {
-    const { port } = await findPorts({ port: 0 });
-    const ports = ['--port', String(port), '--token-port', '0', '--storage-port', '0'];
+    const { port, options: ports } = await fixedPorts();
     box = await startBox({ parameters: ['--url', `http://127.0.0.1:${port}/sync`, ...ports], isInMemory: true });
     chromium = await startBareBrowser();
   });

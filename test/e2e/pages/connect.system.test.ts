@@ -7,12 +7,12 @@ import { type FastifyInstance, fastify } from 'fastify';
 import type { Browser, Page } from 'playwright-core';
 import { encodeQR } from 'qr';
 import { createConnectPage } from '../../../app/box/external-accounts/connect-page.ts';
-import { findPorts } from '../../../app/box/network/ports.ts';
 import { readPages, registerPages } from '../../../app/services/webhead/pages/pages.ts';
 import { buildPages } from '../../../cli/release/pages.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasBrowser, problemsIn, startBrowser } from '../../../tools/rigs/browser.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../support/accounts-stand-in.ts';
+import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { findViolations } from './accessibility-cases.ts';
 
@@ -148,9 +148,8 @@ pref("general.config.sandbox_enabled", true);
     let url: string;
     beforeAll(async () => {
       accounts = await startAccountsStandIn();
-      const { port } = await findPorts({ port: 0 });
+      const { port, options: ports } = await fixedPorts();
       url = `http://127.0.0.1:${port}${prefix}`;
-      const ports = ['--port', String(port), '--token-port', '0', '--storage-port', '0'];
       box = await startBox({ parameters: ['--accounts', accounts.url, '--url', url, ...ports] });
     });
     afterAll(async () => {

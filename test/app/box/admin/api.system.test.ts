@@ -6,11 +6,11 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { request as httpRequest } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import { findPorts } from '../../../../app/box/network/ports.ts';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
 import { callAdmin, printedAdminUrl, revealToken, signInAsAdmin } from '../../../support/admin.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
+import { fixedPorts } from '../../../support/ports.ts';
 import { requestStorageToken, uploadTab } from '../../../support/sync-requests.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
@@ -241,8 +241,7 @@ describe('with external accounts and a path prefix', () => {
   let admin: Admin;
   beforeAll(async () => {
     accounts = await startAccountsStandIn();
-    const { port } = await findPorts({ port: 0 });
-    const ports = ['--port', String(port), '--token-port', '0', '--storage-port', '0'];
+    const { port, options: ports } = await fixedPorts();
     const url = `http://127.0.0.1:${port}/sync`;
     const parameters = ['--admin', '--backups', backups, '--accounts', accounts.url, '--url', url, ...ports];
     box = await startBox({ parameters });
