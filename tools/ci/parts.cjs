@@ -14,6 +14,7 @@ const CASSANDRA = [
   'app/storage/{*,cassandra/**,commands/**}',
   'cli/cassandra/{*,cluster/**}',
 ];
+const DEPLOYMENT = ['{lib,regions}/**', 'app/host/**', 'cli/deploy/**', 'tools/{moto/**,rehearse/**,rehearse.ts}'];
 const FIRST_BOOT = ['lib/{image,machine}/**', 'app/host/{boot,units}/**', 'tools/rehearse/{images,instances,vm}/**'];
 
 const DEFAULT = {
@@ -109,16 +110,9 @@ const FULL = {
     // Repair, backup, restore, membership, TTLs and pruning.
     triggers: [...CASSANDRA, 'app/storage/journal/**', 'cli/cassandra/**', 'tools/prove/**'],
   },
-  rehearsal: {
-    timeoutMinutes: 300,
-    triggers: [
-      '{lib,regions}/**',
-      'app/host/**',
-      'app/cli/backup/s3.ts',
-      'cli/{backups,deploy}/**',
-      'tools/{moto/**,rehearse/**,rehearse.ts}',
-    ],
-  },
+  rehearsal: { timeoutMinutes: 210, triggers: [...DEPLOYMENT, 'app/cli/backup/s3.ts', 'cli/backups/**'] },
+  'rehearsal-cassandra': { timeoutMinutes: 240, triggers: DEPLOYMENT },
+  'rehearsal-mysql': { timeoutMinutes: 210, triggers: DEPLOYMENT },
   drills: {
     timeoutMinutes: 240,
     triggers: [
