@@ -7,10 +7,23 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { DEFAULT_PARTS, FULL_PARTS } from '../../../tools/ci/parts.cjs';
 import { tempDir } from '../../support/temp-dir.ts';
 
-/** Records each call, and fails if its last argument is $FAILING. */
+/**
+ * Records each call, and fails if its last argument is $FAILING. With `interrupted PART`, it terminates `.ci/run` instead.
+ * If both `system` and `container` are selected, each waits for the other, so they pass only if they overlap, and
+ * `system` is recorded first.
+ */
 const NPM = `#!/usr/bin/env bash
-  echo "$*" >> calls
   for last; do :; done
+  wait_for() {
+    # The installation is called with the selected parts.
+    grep '^packages' calls | grep -qE " $1( |$)" || return 0
+    timeout 20 sh -c "until grep -q -- '-- $1$' calls; do sleep 0.05; done" || exit 1
+  }
+  echo "output of $last"
+  [ "$last" != container ] || wait_for system
+  echo "$*" >> calls
+  [ "$last" != system ] || wait_for container
+  [ "interrupted $last" != "$FAILING" ] || kill "$PPID"
   [ "$last" != "$FAILING" ] || { echo "a test of $last" >> "\${TEST_FAILURES_FILE:-/dev/null}"; exit 1; }`;
 
 let folder: string;
@@ -77,6 +90,24 @@ describe('.ci/run', () => {
     expect({ status, parts }).toEqual({ status: 1, parts: DEFAULT_PARTS });
     expect(stdout).toMatch(/=== summary\n.*\n.*\nplain: FAILED in \d+ s\nslow: passed in \d+ s\n/);
     expect(stdout).toContain('=== failed tests\na test of plain\n=== summary');
+  });
+
+  test.each([
+    ['system', 'container'],
+    ['container', 'system'],
+  ])('runs system and container at the same time, keeps their output apart, and fails if %s does', (failing, other) => {
+    const { status, stdout, parts } = run([failing, other], failing);
+    expect({ status, parts }).toEqual({ status: 1, parts: ['system', 'container'] });
+    expect(stdout).toMatch(/=== system\noutput of system\nsystem: .*\n=== container\noutput of container\n/);
+    const [, summary] = stdout.split('=== summary');
+    expect(summary).toContain(`${failing}: FAILED`);
+    expect(summary).toContain(`${other}: passed`);
+  });
+
+  test('prints the output of container if it is interrupted during system', () => {
+    const { status, stdout } = run(['system', 'container'], 'interrupted system');
+    expect(status).toBeNull();
+    expect(stdout).toContain('=== container\noutput of container\n');
   });
 
   test.each(['ci', 'packages'])('runs no part if the installation of %s fails', (failing) => {
