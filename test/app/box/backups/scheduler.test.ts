@@ -258,6 +258,18 @@ test('warns once if the file system lets others read the archives', async () => 
   expect(warnings()).toHaveLength(1);
 });
 
+test('the backup of 0fb4384 counts, and expires', async () => {
+  rmSync(box.folder, { recursive: true });
+  unpack(fileOf('0fb4384', 'data.tar.gz'), root);
+  cpSync(fileOf('0fb4384', 'nightly'), folder, { recursive: true });
+  const scheduler = await start();
+  const released = 'picl-idp-2027-01-02T103113Z-127-0-0-1-a8b27ecc.tar.gz';
+  expect(scheduler.status()).toMatchObject({ last: { name: released }, notices: [] });
+  await backUp(scheduler, '2027-01-04T12:00');
+  const name = await backUp(scheduler, '2027-01-05T12:00');
+  expect(files()).toEqual([name]);
+});
+
 describe('on the folders of a597e2b', () => {
   const released = 'picl-idp-2027-01-01T013611Z-7a47ab03.tar.gz';
   beforeEach(() => {
