@@ -41,7 +41,12 @@ export function restoreCommand(): Command {
       'connection file of the MySQL database with the accounts (default: that of the last start)',
     )
     .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
-    .option('--yes', "replace another server's users without asking")
+    .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
+    .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
+    .option(
+      '--yes',
+      "ask nothing: replace another server's users, and keep newer saved passwords only with --keep-passwords",
+    )
     .addOption(jsonOption())
     .action(async (file: string, options) => {
       const { restore } = await import('./restoring.ts');

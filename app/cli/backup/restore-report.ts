@@ -2,6 +2,7 @@
 
 import type { BackupManifest } from '../../box/archive/manifest.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { describePasswords, type SavedPasswords } from './saved-passwords.ts';
 import type { PreparedRestore } from './staging.ts';
 
 type Server = Pick<BackupManifest, 'serverId' | 'serverUrl'>;
@@ -25,6 +26,7 @@ export function describeBackup(backup: BackupDescription): string {
 export interface RestoreResult extends PreparedRestore, BackupDescription {
   readonly folder: string;
   readonly hasLocalAccounts: boolean;
+  readonly savedPasswords: SavedPasswords;
   /** The folders that hold the replaced files. */
   readonly replaced: readonly string[];
 }
@@ -36,7 +38,7 @@ export function formatReport({
   hasLocalAccounts,
   ...prepared
 }: RestoreResult): readonly string[] {
-  const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
+  const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData, savedPasswords } = prepared;
   const keptNote = hasLocalAccounts ? 'accounts, passwords and sessions' : 'users';
   const restoredNote = hasLocalAccounts
     ? 'All users must sign in again.'
@@ -58,6 +60,7 @@ export function formatReport({
           ...oldNodeSecrets.map((node) => `  npx picl-idp secrets rotate ${node}`),
         ]),
     ...warnings,
+    ...describePasswords(savedPasswords),
     ...replaced.map((path) => `The replaced files are in ${path}: delete it once the service works.`),
   ];
 }

@@ -45,19 +45,18 @@ import {
   type RestoreResult,
 } from './restore-report.ts';
 import { isS3Url } from './s3.ts';
+import { type PasswordOptions, stagePasswords } from './saved-passwords.ts';
 import { SIGNING_KEYS } from './secrets.ts';
 import { countUsers, isSameServer, readServerId, readServerUrl } from './server.ts';
 import { prepareStaging } from './staging.ts';
 import { type ArchiveSource, openSource, PIPE } from './streams.ts';
 
-interface RestoreOptions {
+interface RestoreOptions extends PasswordOptions {
   readonly data: string;
   readonly json: boolean;
   readonly mysql?: string | undefined;
   /** Fails instead of installing the backup's accounts. */
   readonly keepAccounts?: boolean | undefined;
-  /** Replaces another server's users without asking. */
-  readonly yes?: boolean | undefined;
 }
 
 interface RestoreContext extends RestoreOptions {
@@ -161,16 +160,21 @@ async function install({ file, staging, manifest }: Unpacked, context: RestoreCo
   // does not list it.
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
-  const prepared = await prepareStaging(staging, { folder, manifest, mysql, isFolderNewer, isAnotherServer });
+  const stagingOptions = { folder, manifest, mysql, isFolderNewer, isAnotherServer };
+  const { passwordSource, ...prepared } = await prepareStaging(staging, stagingOptions);
   const warnings = [...prepared.warnings];
   if (prepared.accounts === 'restored') {
     if (keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
     if (isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
   }
+  const passwords = await stagePasswords(passwordSource, context);
+  warnings.push(...passwords.warnings);
   // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
   await checkSpaceForMounted(folder, staging);
   const replaced = replaceData(folder, staging);
-  return { folder, ...backup, ...prepared, warnings, replaced, hasLocalAccounts: isOfLocalAccounts(manifest) };
+  const { savedPasswords } = passwords;
+  const hasLocalAccounts = isOfLocalAccounts(manifest);
+  return { folder, ...backup, ...prepared, savedPasswords, warnings, replaced, hasLocalAccounts };
 }
 
 /**

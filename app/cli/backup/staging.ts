@@ -34,6 +34,7 @@ import { stageHistory } from './history.ts';
 import { chooseKeyring } from './keyrings.ts';
 import { matchCurrentAccounts, usesMysql } from './mysql.ts';
 import { prepareRestoredRecords } from './records.ts';
+import type { PasswordSource } from './saved-passwords.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 
 const SECURITY_ROLLBACK =
@@ -46,6 +47,10 @@ export interface PreparedRestore extends StagedSecrets {
   readonly accounts: 'kept' | 'restored';
   /** The number of users whose Sync data is not restored because they deleted it after the backup. */
   readonly usersWithDeletedData: number;
+}
+
+interface StagingResult extends PreparedRestore {
+  readonly passwordSource: PasswordSource;
 }
 
 interface StagingOptions {
@@ -62,7 +67,7 @@ interface StagingOptions {
  * Turns the unpacked backup into the files to install. A file is removed from `staging` if the data folder keeps its
  * current version.
  */
-export async function prepareStaging(staging: string, options: StagingOptions): Promise<PreparedRestore> {
+export async function prepareStaging(staging: string, options: StagingOptions): Promise<StagingResult> {
   const { folder, manifest, mysql, isFolderNewer, isAnotherServer } = options;
   const now = Date.now();
   const recordsFile = join(folder, RECORDS_FILE);
@@ -88,21 +93,40 @@ export async function prepareStaging(staging: string, options: StagingOptions): 
   // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
   // database is still replaced too, because those records belong to the old accounts.
   const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!isFolderCurrent && existsSync(recordsFile));
-  const usersWithDeletedData = hasRecords
-    ? prepareRestoredRecords({
-        file: realPathOf(join(staging, RECORDS_FILE)),
-        newerFile: isFolderNewer && (await isReadable(recordsFile)) ? recordsFile : undefined,
-        keepsAccounts,
-        users,
-        now: toSyncTime(now),
-      })
-    : 0;
+  const { usersWithDeletedData, passwordSource } = hasRecords
+    ? await stageRecords(staging, { folder, isFolderNewer, keepsAccounts, users, now: toSyncTime(now) })
+    : { usersWithDeletedData: 0, passwordSource: 'no-sync-data' as const };
   for (const name of [MANIFEST_FILE, USER_LIST_FILE]) unstage(staging, name);
   if (keepsAccounts) unstage(staging, ACCOUNTS_FILE);
   if (isFolderCurrent) unstage(staging, BACKUPS_FILE);
   await stageHistory({ staging, folder, isAnotherServer });
   const warnings = [...accounts.warnings, ...listWarnings, ...noteWarnings, ...secrets.warnings];
-  return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
+  return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData, passwordSource };
+}
+
+interface RecordsOptions {
+  readonly folder: string;
+  readonly isFolderNewer: boolean;
+  readonly keepsAccounts: boolean;
+  /** The uids whose data is still needed. */
+  readonly users: readonly number[];
+  /** Hundredths of a second since the epoch. */
+  readonly now: number;
+}
+
+interface StagedRecords {
+  readonly usersWithDeletedData: number;
+  readonly passwordSource: PasswordSource;
+}
+
+async function stageRecords(staging: string, options: RecordsOptions): Promise<StagedRecords> {
+  const { folder, isFolderNewer, keepsAccounts, users, now } = options;
+  const file = realPathOf(join(staging, RECORDS_FILE));
+  const currentFile = join(folder, RECORDS_FILE);
+  const newerFile = isFolderNewer && (await isReadable(currentFile)) ? currentFile : undefined;
+  const usersWithDeletedData = prepareRestoredRecords({ file, newerFile, keepsAccounts, users, now });
+  if (newerFile !== undefined) return { usersWithDeletedData, passwordSource: { file, newerFile, now } };
+  return { usersWithDeletedData, passwordSource: isFolderNewer ? 'unreadable' : 'not-listed' };
 }
 
 /**

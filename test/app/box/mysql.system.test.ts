@@ -283,6 +283,22 @@ test('a restore skips the data of deleted users, and of uids that have another o
   expect(usersWithRecords(fresh)).toEqual([1]);
 });
 
+test('a restore keeps newer saved passwords with --keep-passwords', async () => {
+  await start();
+  await addUser(1);
+  const upload = (collection: string, id: string, payload: string) =>
+    box.withRecords((records) => records.write({ uid: 1, collection }, [record(id, payload)]));
+  upload('meta', 'global', '{"syncID":"aaaaaaaaaaaa"}');
+  upload('crypto', 'keys', 'sealed keys');
+  upload('passwords', 'bank', 'old');
+  const file = join(root, 'backup.tar.gz');
+  await command('backup', file, '--data', box.folder);
+  upload('passwords', 'bank', 'new');
+  await command('restore', file, '--data', box.folder, '--keep-passwords');
+  const passwords = { uid: 1, collection: 'passwords' };
+  expect(box.withRecords((records) => records.record(passwords, 'bank')?.payload)).toBe('new');
+});
+
 test("a restore into another box's folder keeps neither its signing keys nor its Sync data", async () => {
   await start();
   await addUser(1);

@@ -7,6 +7,7 @@ import type { StoppedBox } from './stopped-box.ts';
 export const ANAS = { uid: 101, collection: 'bookmarks' };
 export const KEYS = { uid: 101, collection: 'crypto' };
 export const META = { uid: 101, collection: 'meta' };
+export const PASSWORDS = { uid: 101, collection: 'passwords' };
 export const GLOBAL = {
   syncID: 'aaaaaaaaaaaa',
   storageVersion: 5,

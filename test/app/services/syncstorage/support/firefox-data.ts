@@ -33,6 +33,9 @@ interface FirefoxModules {
   'resource://services-sync/SyncedTabs.sys.mjs': {
     SyncedTabs: { getTabClients(): Promise<readonly { readonly tabs: readonly { readonly url: string }[] }[]> };
   };
+  'resource://services-sync/service.sys.mjs': {
+    Service: { sync(options?: { readonly why?: string }): Promise<void> };
+  };
   'resource://gre/modules/addons/XPIExports.sys.mjs': { XPIExports: { XPIDatabase: { SIGNED_TYPES: Set<string> } } };
   'resource://gre/modules/AddonManager.sys.mjs': {
     AddonManager: {
@@ -52,6 +55,7 @@ declare const Services: {
   readonly dirsvc: { get(name: string, type: object | undefined): File };
   readonly logins: {
     addLoginAsync(login: unknown): Promise<object>;
+    modifyLoginAsync(login: StoredLogin, changes: unknown): Promise<void>;
     removeLoginAsync(login: StoredLogin): Promise<void>;
     searchLoginsAsync(like: { readonly origin: string }): Promise<readonly StoredLogin[]>;
   };
@@ -73,6 +77,7 @@ export function dataOf({ run }: Pick<TestFirefox, 'run'>) {
     /** Returns a page's title from the history, or undefined if it is absent. */
     visited: (url: string) => run(titleOf, url),
     saveLogin: (login: Login) => run(saveLogin, login),
+    changePassword: (origin: string, password: string) => run(changePassword, origin, password),
     deleteLogin: (origin: string) => run(deleteLogin, origin),
     passwords: (origin: string) => run(passwordsOf, origin),
     /** Returns the URLs of the tabs on the user's other devices. */
@@ -80,6 +85,8 @@ export function dataOf({ run }: Pick<TestFirefox, 'run'>) {
     installAddon: (id: string) => run(installAddon, id),
     disableAddon: (id: string) => run(disableAddon, id),
     isAddonDisabled: (id: string) => run(isAddonDisabled, id),
+    /** Stops Firefox from syncing by itself, so that a test decides the order of the devices. */
+    syncOnlyOnRequest: () => run(syncOnlyOnRequest),
     /** Starts recording requests to the storage service. */
     watchRequests: () => run(watchRequests),
     /** Returns the method and relative path of each upload or deletion since the previous call. */
@@ -107,6 +114,15 @@ async function saveLogin({ origin, username, password }: Login): Promise<void> {
   };
   login.init(origin, origin, null, username, password, '', '');
   await Services.logins.addLoginAsync(login);
+}
+
+async function changePassword(origin: string, password: string): Promise<void> {
+  const changes = Cc['@mozilla.org/hash-property-bag;1']?.createInstance(Ci['nsIWritablePropertyBag']) as {
+    setProperty(name: string, value: string): void;
+  };
+  changes.setProperty('password', password);
+  for (const login of await Services.logins.searchLoginsAsync({ origin }))
+    await Services.logins.modifyLoginAsync(login, changes);
 }
 
 async function deleteLogin(origin: string): Promise<void> {
@@ -157,6 +173,13 @@ async function disableAddon(id: string): Promise<void> {
 async function isAddonDisabled(id: string): Promise<boolean | undefined> {
   const { AddonManager } = ChromeUtils.importESModule('resource://gre/modules/AddonManager.sys.mjs');
   return (await AddonManager.getAddonByID(id))?.userDisabled;
+}
+
+function syncOnlyOnRequest(): void {
+  const { Service } = ChromeUtils.importESModule('resource://services-sync/service.sys.mjs');
+  const sync = Service.sync.bind(Service);
+  // `TestFirefox.sync` gives this reason.
+  Service.sync = async (options) => (options?.why === 'test' ? sync(options) : undefined);
 }
 
 function watchRequests(): void {
