@@ -1,5 +1,6 @@
 /** `picl-idp nodes reset`: gives all users of a storage node new, empty storage, so that their devices upload again. */
 
+import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/password-advice.ts';
 import type { NodeRecord } from '../../storage/assignment-ports.ts';
 import { askYesNo } from '../ask.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
@@ -38,6 +39,7 @@ export function resetNode(node: string, options: ResetOptions, output: Output): 
       `${node} now has new, empty storage for about ${users}. Each device uploads all its data once its token expires, by default within an hour`,
     );
     if (lost) output.log(`A running Firefox keeps calling ${node} until it restarts, or gets a 401 from that URL`);
+    output.log(PASSWORD_ADVICE_FOR_OPERATORS);
     return EXIT_OK;
   });
 }
@@ -56,7 +58,7 @@ function explainShortage(record: NodeRecord, nodes: readonly NodeRecord[], lost:
 /** Scripts have no terminal, and need no `--yes`. */
 async function confirmReset(node: string, users: string, { yes }: ResetOptions): Promise<boolean> {
   if (yes || !process.stdin.isTTY) return true;
-  return askYesNo(`Permanently abandon the Sync data of ${users} on ${node}?`);
+  return askYesNo(`${PASSWORD_ADVICE_FOR_OPERATORS}\nPermanently abandon the Sync data of ${users} on ${node}?`);
 }
 
 function countUsers(count: number): string {

@@ -2,6 +2,7 @@
 
 import { moveUsers } from '../../../app/cli/assignments/drain.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
+import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../app/platform/password-advice.ts';
 import type { NodeWriter } from '../../../app/storage/commands/table.ts';
 import { servingStore } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
@@ -89,6 +90,7 @@ export function* describeEvacuation(plan: EvacuationPlan): Generator<string> {
   yield `Its capacity:   an estimated ${format(usersMax.heavy)} users of the heavy population, or ${format(usersMax.mozilla)} of the mozilla population`;
   yield `Pace:           ${format(perSecond)} users per second, about ${format(Math.ceil(users / perSecond / 60))} min. Each user then uploads everything, which the estimate leaves out`;
   yield 'This cannot be undone. Records that no device holds are lost, and items that were deleted on only some devices can reappear.';
+  yield PASSWORD_ADVICE_FOR_OPERATORS;
   if (total > usersMax.heavy) yield `WARNING: ${format(total)} users may overload ${to}, also for those who sync now.`;
   if (plan.lostNodeResponds)
     yield `WARNING: ${from} responds and reads its database. If it stays up, its users need not move.`;

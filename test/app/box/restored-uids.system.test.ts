@@ -74,7 +74,8 @@ test('`nodes reset` asks on a terminal, and a box whose last account is gone can
     const { uid } = await upload(ana);
     const command = `'${process.execPath}' cli/picl-idp.ts nodes reset ${box.storageUrl} --data '${dataFolder}'`;
     const answer = (input: string) => spawnSync('script', ['-qec', command, '/dev/null'], { input, encoding: 'utf8' });
-    expect(answer('n\n')).toMatchObject({ status: 1, stdout: expect.stringContaining('the Sync data of 1 user on') });
+    const question = /Saved passwords can revert.*the Sync data of 1 user on/s;
+    expect(answer('n\n')).toMatchObject({ status: 1, stdout: expect.stringMatching(question) });
     expect((await upload(ana)).uid).toBe(uid);
     expect(answer('y\n').status).toBe(0);
     expect((await upload(ana)).uid).not.toBe(uid);

@@ -144,6 +144,12 @@ test('reset needs a known node, and capacity elsewhere if the node is lost', asy
   expect(await reset(node.url, false)).toEqual({ code: 0, said: expect.stringContaining('new, empty storage') });
 });
 
+test('reset gives the advice about saved passwords, except with --json', async () => {
+  const reset = (json: boolean) => run((output) => resetNode(node.url, { ...options, lost: false, json }, output));
+  expect((await reset(false)).said).toContain('Tell your users: "Saved passwords can revert');
+  expect(JSON.parse((await reset(true)).said)).toMatchObject({ outcome: 'reset' });
+});
+
 test('removing a node drops its pending secret and keeps its active ones', async () => {
   const known = secretsOf((await readSigningSecret(reference)).nodeSecrets, node.url);
   // Secrets created in the same second activate one after the other. Use a time at which both are active.

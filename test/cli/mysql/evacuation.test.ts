@@ -56,6 +56,7 @@ test('the summary gives the duration, and warns once the users exceed the estima
   };
   const summary = (survivorUsers: number) => [...describeEvacuation({ ...plan, survivorUsers })].join('\n');
   expect(summary(2000)).toContain('about 10 min');
+  expect(summary(2000)).toContain('Tell your users: "Saved passwords can revert');
   expect(summary(2000)).not.toContain('WARNING');
   expect(summary(2001)).toContain('WARNING: 8,001 users may overload WEST');
 });

@@ -82,6 +82,7 @@ export function syncDataCases(on: OpenedPages): void {
       await deletion.locator('summary').focus();
       await on.page.keyboard.press('Enter');
       await deletion.getByText('upload their data again at their next sync').waitFor();
+      await deletion.getByText('Saved passwords can revert').waitFor();
       await on.page.keyboard.press('Tab');
       await on.page.keyboard.type('another password');
       await on.page.keyboard.press('Enter');

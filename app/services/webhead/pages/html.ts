@@ -195,6 +195,7 @@ ${securitySettings(texts)}
 <p id="kinds" class="hint" ${dataTypeLabels(texts)}></p>
 <details id="deletion" hidden><summary>${texts.deleteStored}</summary>
 <p>${texts.deleteStoredWarning}</p>
+<p>${texts.deleteStoredAdvice}</p>
 <form id="delete-stored">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <button type="submit" class="danger">${texts.deleteStored}</button></form></details>

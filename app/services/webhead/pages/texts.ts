@@ -1,6 +1,7 @@
 /** Localized text for the server-rendered pages. Messages shown by the browser script are in `browser/messages.ts`. */
 
 import Negotiator from 'negotiator';
+import { PASSWORD_ADVICE } from '../../../platform/password-advice.ts';
 
 export type PageLanguage = 'en' | 'pt-BR';
 
@@ -50,6 +51,7 @@ const ENGLISH = {
   deleteStored: 'Delete synced data',
   deleteStoredWarning:
     'Signed-in devices will upload their data again at their next sync. Data that was only on a lost device cannot be recovered.',
+  deleteStoredAdvice: PASSWORD_ADVICE,
   changePassword: 'Change password',
   oldPassword: 'Current password',
   signOut: 'Sign out',
@@ -154,6 +156,8 @@ const BRAZILIAN_PORTUGUESE: PageTexts = {
   deleteStored: 'Excluir os dados sincronizados',
   deleteStoredWarning:
     'Os dispositivos conectados enviam de novo o que têm na próxima sincronização. O que só um dispositivo perdido tinha se perde para sempre.',
+  deleteStoredAdvice:
+    'As senhas salvas podem voltar a versões antigas. Feche o Firefox nos seus outros dispositivos, se ainda puder. Exporte as senhas salvas no dispositivo que você usou por último e sincronize-o primeiro. Depois, exclua o arquivo exportado.',
   changePassword: 'Alterar senha',
   oldPassword: 'Senha atual',
   signOut: 'Sair',
