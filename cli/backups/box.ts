@@ -128,5 +128,5 @@ async function runRestore(
 }
 
 function describeAccountRollback({ name }: BoxBackup): string {
-  return `A box has no journal, so a restore of its accounts undoes all sign-ups, deletions, password changes, second factors, recovery keys and locks since ${name}, and used codes work again.`;
+  return `A box has no journal, so a restore of its accounts undoes all sign-ups, deletions, account password changes, second factors, recovery keys and locks since ${name}. Used codes and leaked account passwords work again.`;
 }

@@ -59,7 +59,11 @@ function restoreCommand(): Command {
     .argument('<environment>', 'an environment with one instance and keepsData')
     .option('--backup <time>', 'the time of a backup, or its unique beginning, for example 2026-12-24')
     .option('--from-copy', 'use the bucket in the second account', false)
-    .option('--though-unrecorded', 'restore the accounts too, which undoes later password changes and deletions', false)
+    .option(
+      '--though-unrecorded',
+      'restore the accounts too, which undoes later account password changes and deletions',
+      false,
+    )
     .option('--dry-run', 'print the consequences without changing anything', false)
     .option('--yes', 'skip the confirmation prompt', false)
     .addOption(jsonOption())

@@ -39,7 +39,7 @@ export function formatReport({
   ...prepared
 }: RestoreResult): readonly string[] {
   const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData, savedPasswords } = prepared;
-  const keptNote = hasLocalAccounts ? 'accounts, passwords and sessions' : 'users';
+  const keptNote = hasLocalAccounts ? 'accounts, account passwords and sessions' : 'users';
   const restoredNote = hasLocalAccounts
     ? 'All users must sign in again.'
     : 'Start the box with the same --accounts option as before.';

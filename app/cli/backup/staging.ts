@@ -38,7 +38,7 @@ import type { PasswordSource } from './saved-passwords.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 
 const SECURITY_ROLLBACK =
-  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Tell your users.';
+  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. Tell your users.';
 const RETIREMENT_ROLLBACK =
   'Users who were retired since the backup are no longer retired: run `picl-idp users retire` again.';
 
@@ -165,7 +165,7 @@ function rollbackWarnings(options: StagingOptions, hasNewerAccounts: boolean): r
     : 'they were damaged, created from scratch, or changed by a newer release';
   const reason = isFolderNewer ? reasonIfNewer : `this backup is not listed in ${join(folder, BACKUPS_FILE)}`;
   return [
-    `The folder's accounts were replaced, because ${reason}. Sign-ups, password changes and deletions since the backup are undone.`,
+    `The folder's accounts were replaced, because ${reason}. Sign-ups, account password changes and deletions since the backup are undone.`,
   ];
 }
 

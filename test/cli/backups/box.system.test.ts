@@ -145,7 +145,7 @@ test('a restore keeps intact accounts, so a later revocation stands', async () =
   await before.destroySession(user.sessionToken);
   await stop();
   const { stdout } = await restore({ backup: await newestBackup(environment.account) });
-  expect(stdout).toContain('Its newer accounts, passwords and sessions were kept.');
+  expect(stdout).toContain('Its newer accounts, account passwords and sessions were kept.');
   expect(readFileSync(systemctlLog, 'utf8')).toBe(
     'stop picl-idp-box-backup.service picl-idp-box.service\nstart picl-idp-box.service\n',
   );
@@ -174,7 +174,7 @@ test('a box that lost its data and secrets is rebuilt from the second account, a
   await stop();
   const newKeyring = readFileSync(join(dataFolder, 'secrets/sealing-keyring.json'), 'utf8');
   await expect(restore({ backup, fromCopy: true })).rejects.toThrow(
-    /^nothing was restored, .* undoes all sign-ups, deletions, password changes, .* Pass --though-unrecorded/,
+    /^nothing was restored, .* undoes all sign-ups, deletions, account password changes, .* Pass --though-unrecorded/,
   );
   expect(readFileSync(join(dataFolder, 'secrets/sealing-keyring.json'), 'utf8')).toBe(newKeyring);
   expect(readFileSync(systemctlLog, 'utf8')).toMatch(/\nstart picl-idp-box.service\n$/);

@@ -64,7 +64,7 @@ const ALL = [FROM_LOST_CLIENT, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   test(
     "has both clients' bookmarks, including changes made after the backup",
     async () => {
-      expect(await restoreInto(box.dataFolder)).toMatch(/newer accounts, passwords and sessions were kept/);
+      expect(await restoreInto(box.dataFolder)).toMatch(/newer accounts, account passwords and sessions were kept/);
       await syncs(survivor);
       expect(await survivor.bookmarks()).toEqual(expect.arrayContaining(ALL));
       next = await startSyncingFirefox(box, ANA);

@@ -122,7 +122,7 @@ describe('a restore into a folder with newer accounts', () => {
     });
     box.withRecords((records) => records.deleteCollections(101, 'bookmarks'));
 
-    expect((await restore()).stdout).toMatch(/newer accounts, passwords and sessions were kept/);
+    expect((await restore()).stdout).toMatch(/newer accounts, account passwords and sessions were kept/);
     expect(box.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
     await box.withAccounts(async (store) => {
       expect(await store.accountByUid(ANA.uid, REQUESTER)).toMatchObject({

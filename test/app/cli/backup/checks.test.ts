@@ -206,7 +206,7 @@ test('an unchecked backup without its keyring is restored once the folder has a 
   await writeFile(join(other, KEYRING), keyring);
   expect(JSON.parse((await restore(other)).stdout)).toMatchObject({
     accounts: 'restored',
-    warnings: [expect.stringMatching(/^Two-step authentication.* went back/)],
+    warnings: [expect.stringMatching(/^Two-step authentication.* went back.* had leaked works again/)],
   });
   expect((await stat(join(other, 'accounts.sqlite'))).size).toBeGreaterThan(0);
 });
