@@ -31,6 +31,8 @@ export interface BoxRestoreOptions {
   readonly fromCopy: boolean;
   /** Whether accounts that are not intact may be replaced by those in the backup. The flag is `--though-unrecorded`. */
   readonly allowAccountRollback: boolean;
+  /** Passed on to `picl-idp restore`. @default - newer saved passwords are discarded, with a warning */
+  readonly keepPasswords?: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly json: boolean;
@@ -85,7 +87,7 @@ async function listBackups(environment: Environment, options: BoxRestoreOptions,
 function printConsequences(
   environment: Environment,
   backup: BoxBackup,
-  { allowAccountRollback }: BoxRestoreOptions,
+  { allowAccountRollback, keepPasswords }: BoxRestoreOptions,
   output: Output,
 ): void {
   output.error(`${environment.name} will be restored from its backup of ${backup.name}, and returns 503 meanwhile.`);
@@ -96,6 +98,11 @@ function printConsequences(
   } else {
     output.error('Otherwise the restore stops, and changes nothing.');
   }
+  output.error(
+    keepPasswords === true
+      ? 'Saved passwords that are newer than the backup are kept if possible, so deleted ones stay deleted.'
+      : 'Saved passwords that were changed after the backup can revert on every device, unless you pass --keep-passwords.',
+  );
 }
 
 function printDryRunResult(backup: BoxBackup, { json }: BoxRestoreOptions, output: Output): void {
@@ -106,11 +113,12 @@ function printDryRunResult(backup: BoxBackup, { json }: BoxRestoreOptions, outpu
 async function runRestore(
   environment: Environment,
   backup: BoxBackup,
-  { allowAccountRollback, json }: BoxRestoreOptions,
+  { allowAccountRollback, keepPasswords, json }: BoxRestoreOptions,
   output: Output,
 ): Promise<void> {
   const args = [backup.url];
   if (!allowAccountRollback) args.push('--keep-accounts');
+  if (keepPasswords !== undefined) args.push(keepPasswords ? '--keep-passwords' : '--no-keep-passwords');
   if (json) args.push('--json');
 
   output.error(`restoring ${backup.bytes} bytes on the instance`);

@@ -64,6 +64,8 @@ function restoreCommand(): Command {
       'restore the accounts too, which undoes later account password changes and deletions',
       false,
     )
+    .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
+    .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
     .option('--dry-run', 'print the consequences without changing anything', false)
     .option('--yes', 'skip the confirmation prompt', false)
     .addOption(jsonOption())

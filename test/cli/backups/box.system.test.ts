@@ -153,6 +153,13 @@ test('a restore keeps intact accounts, so a later revocation stands', async () =
   await stop();
 }, 120_000);
 
+test('--keep-passwords reaches the box, and without it the operator is warned beforehand', async () => {
+  const backup = await newestBackup(environment.account);
+  expect((await restore({ backup, dryRun: true })).stderr).toContain('unless you pass --keep-passwords');
+  rmSync(join(dataFolder, 'records.sqlite'));
+  expect((await restore({ backup, keepPasswords: true })).stdout).toContain('--keep-passwords had no effect');
+}, 120_000);
+
 test('a box that lost its data and secrets is rebuilt from the second account, and a TOTP user gets the same kB', async () => {
   const before = await start();
   const ana = { email: 'ana@example.org', password: 'a password', keys: true };
