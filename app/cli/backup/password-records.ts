@@ -42,7 +42,7 @@ export function copyNewerPasswords(files: RecordsFiles): void {
   inTransaction(database, () => database.exec(`${ADD_MISSING_COLLECTIONS}; ${COPY_NEWER}`));
 }
 
-/** Opens both databases, and lists the newer records in the temporary table `later`. */
+/** Opens both databases, and lists the newer records in the temporary table `candidates`. */
 function openCompared({ file, newerFile, now }: RecordsFiles): DatabaseSync {
   const database = openRecords(file);
   try {
@@ -55,30 +55,30 @@ function openCompared({ file, newerFile, now }: RecordsFiles): DatabaseSync {
   }
 }
 
-const keysIn = (schema: 'main' | 'newer') =>
+const keysIn = (schema: 'main' | 'newer', uid: string) =>
   `SELECT payload FROM ${schema}.collections JOIN ${schema}.records ON collection = number
-    WHERE uid = source.uid AND name = 'crypto' AND id = 'keys'`;
+    WHERE uid = ${uid} AND name = 'crypto' AND id = 'keys'`;
 /** Users without restored collections get no data back, so they are left out. An expired record counts as absent. */
-const LIST_NEWER = `CREATE TEMP TABLE later AS
+const LIST_NEWER = `CREATE TEMP TABLE candidates AS
   WITH sources AS MATERIALIZED (
-    SELECT uid, number, ifnull((${keysIn('main')}) = (${keysIn('newer')}), 0) AS hasSameKeys
+    SELECT uid, number, ifnull((${keysIn('main', 'source.uid')}) = (${keysIn('newer', 'source.uid')}), 0) AS hasSameKeys
     FROM newer.collections AS source WHERE name = 'passwords' AND uid IN (SELECT uid FROM main.collections))
-  SELECT sources.uid, hasSameKeys, latest.rowid AS sourceRow
-  FROM sources CROSS JOIN newer.records AS latest ON latest.collection = sources.number
+  SELECT sources.uid, hasSameKeys, currentRecord.rowid AS sourceRow
+  FROM sources CROSS JOIN newer.records AS currentRecord ON currentRecord.collection = sources.number
   LEFT JOIN main.collections AS target ON target.uid = sources.uid AND target.name = 'passwords'
-  LEFT JOIN main.records AS restored ON restored.collection = target.number AND restored.id = latest.id
-  WHERE latest.modified > ifnull(restored.modified, -1) AND (latest.expires IS NULL OR latest.expires > ?)`;
+  LEFT JOIN main.records AS restored ON restored.collection = target.number AND restored.id = currentRecord.id
+  WHERE currentRecord.modified > ifnull(restored.modified, -1) AND (currentRecord.expires IS NULL OR currentRecord.expires > ?)`;
 const COUNT_NEWER = `SELECT count(*) FILTER (WHERE hasSameKeys) AS records,
   count(DISTINCT uid) FILTER (WHERE hasSameKeys) AS users,
-  count(DISTINCT uid) FILTER (WHERE NOT hasSameKeys) AS usersWithOtherKeys FROM later`;
+  count(DISTINCT uid) FILTER (WHERE NOT hasSameKeys) AS usersWithOtherKeys FROM candidates`;
 /** The user's timestamp, which the restored collections share, is already later than every current record. */
 const ADD_MISSING_COLLECTIONS = `INSERT INTO main.collections (uid, name, modified)
-  SELECT uid, 'passwords', modified FROM main.users WHERE uid IN (SELECT uid FROM later WHERE hasSameKeys)
+  SELECT uid, 'passwords', modified FROM main.users WHERE uid IN (SELECT uid FROM candidates WHERE hasSameKeys)
   ON CONFLICT (uid, name) DO NOTHING`;
 /** `INSERT OR REPLACE` would skip the triggers that subtract a replaced record from its collection's size. */
 const COPY_NEWER = `INSERT INTO main.records (collection, id, modified, sortindex, expires, payload)
-  SELECT target.number, id, latest.modified, sortindex, expires, payload
-  FROM later CROSS JOIN newer.records AS latest ON latest.rowid = sourceRow
-  JOIN main.collections AS target ON target.uid = later.uid AND target.name = 'passwords' WHERE hasSameKeys
+  SELECT target.number, id, currentRecord.modified, sortindex, expires, payload
+  FROM candidates CROSS JOIN newer.records AS currentRecord ON currentRecord.rowid = sourceRow
+  JOIN main.collections AS target ON target.uid = candidates.uid AND target.name = 'passwords' WHERE hasSameKeys
   ON CONFLICT (collection, id) DO UPDATE SET modified = excluded.modified, sortindex = excluded.sortindex,
     expires = excluded.expires, payload = excluded.payload`;
