@@ -39,7 +39,7 @@ export function resetNode(node: string, options: ResetOptions, output: Output): 
       `${node} now has new, empty storage for about ${users}. Each device uploads all its data once its token expires, by default within an hour`,
     );
     if (lost) output.log(`A running Firefox keeps calling ${node} until it restarts, or gets a 401 from that URL`);
-    output.log(PASSWORD_ADVICE_FOR_OPERATORS);
+    if (!asks(options)) output.log(PASSWORD_ADVICE_FOR_OPERATORS);
     return EXIT_OK;
   });
 }
@@ -56,8 +56,12 @@ function explainShortage(record: NodeRecord, nodes: readonly NodeRecord[], lost:
 }
 
 /** Scripts have no terminal, and need no `--yes`. */
-async function confirmReset(node: string, users: string, { yes }: ResetOptions): Promise<boolean> {
-  if (yes || !process.stdin.isTTY) return true;
+function asks({ yes }: ResetOptions): boolean {
+  return !yes && process.stdin.isTTY;
+}
+
+async function confirmReset(node: string, users: string, options: ResetOptions): Promise<boolean> {
+  if (!asks(options)) return true;
   return askYesNo(`${PASSWORD_ADVICE_FOR_OPERATORS}\nPermanently abandon the Sync data of ${users} on ${node}?`);
 }
 
