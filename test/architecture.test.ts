@@ -188,6 +188,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'services/dbwriter/decryption-check.ts',
     'domain/accounts/sealing.ts',
     // It restores the file of the storage service.
+    'services/syncstorage/lease/meta-global.ts',
     'services/syncstorage/store/database.ts',
     'services/syncstorage/times.ts',
     // It edits the token server's list of users.

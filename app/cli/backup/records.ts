@@ -9,6 +9,7 @@
 import { randomBytes } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
 import * as z from 'zod';
+import { isUnfinished, parseMetaGlobal } from '../../services/syncstorage/lease/meta-global.ts';
 import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
 
 /** Encodes to 12 base64url characters, like the ids that clients generate. */
@@ -42,6 +43,7 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
   if (newerFile !== undefined) database.prepare('ATTACH ? AS newer').run(newerFile);
   const hasNewer = newerFile !== undefined;
   database.exec('CREATE TEMP TABLE needed (uid INTEGER PRIMARY KEY); CREATE TEMP TABLE kept (uid INTEGER PRIMARY KEY)');
+  database.function('isUnfinished', (payload) => Number(isUnfinished(parseMetaGlobal(String(payload)))));
   const insertNeeded = database.prepare('INSERT INTO needed (uid) VALUES (?)');
   return inTransaction(database, () => {
     for (const uid of users) insertNeeded.run(uid);
@@ -67,13 +69,16 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
   });
 }
 
+/** Matches a `meta/global` that the storage service reports as missing once its lease has expired. */
+const IS_ABANDONED = `isUnfinished(ifnull(payload, '')) AND uid IN (SELECT uid FROM main.leases)
+  AND NOT EXISTS (SELECT 1 FROM main.records WHERE collection = number AND id = 'syncids')`;
 /**
  * Adds to `kept` the users who have current data, but no `meta/global` record in the backup. Examples are users who
  * signed up or changed keys after the backup. Restoring them would lose data, because a device that finds no
  * `meta/global` wipes the server and uploads only its own data.
  */
 const KEEP_USERS_MISSING_FROM_BACKUP = `INSERT INTO kept (uid) SELECT DISTINCT uid FROM newer.collections WHERE uid IN (SELECT uid FROM needed) AND uid NOT IN (
-  SELECT uid FROM main.collections JOIN main.records ON collection = number WHERE name = 'meta' AND id = 'global')`;
+  SELECT uid FROM main.collections JOIN main.records ON collection = number WHERE name = 'meta' AND id = 'global' AND NOT (${IS_ABANDONED}))`;
 /**
  * Adds to `kept` the users who deleted all their data after the backup. In the current database, they have a newer
  * timestamp and no collections. Their storage stays empty until their devices upload again.
@@ -87,7 +92,8 @@ const KEEP_USERS_WHO_DELETED_DATA = `INSERT INTO kept (uid) SELECT uid FROM newe
  */
 const DROPPED_CONDITION = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM needed)';
 const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED_CONDITION};
-  DELETE FROM main.collections WHERE ${DROPPED_CONDITION}`;
+  DELETE FROM main.collections WHERE ${DROPPED_CONDITION};
+  DELETE FROM main.leases WHERE ${DROPPED_CONDITION}`;
 /**
  * Carries over the storage service's URLs and each user's latest timestamp, so no timestamp is reused even if the clock
  * is behind.
@@ -100,7 +106,8 @@ const COPY_KEPT = `INSERT INTO main.collections (uid, name, modified)
   INSERT INTO main.records (collection, id, modified, sortindex, expires, payload)
     SELECT own.number, id, records.modified, sortindex, expires, payload
     FROM newer.records AS records JOIN newer.collections AS old ON old.number = records.collection
-    JOIN main.collections AS own ON own.uid = old.uid AND own.name = old.name WHERE old.uid IN (SELECT uid FROM kept)`;
+    JOIN main.collections AS own ON own.uid = old.uid AND own.name = old.name WHERE old.uid IN (SELECT uid FROM kept);
+  INSERT INTO main.leases SELECT uid, lease FROM newer.leases WHERE uid IN (SELECT uid FROM kept)`;
 /** A uid's owner comes from the same database as its data. Other owners are kept, so that their uids stay taken. */
 const COPY_OWNERS = `DELETE FROM main.owners WHERE uid IN (SELECT uid FROM kept);
   INSERT OR IGNORE INTO main.owners SELECT uid, owner FROM newer.owners`;

@@ -45,6 +45,11 @@ export function thunderbirdUser(user: string): string {
   return user.replace('@', ':thunderbird@');
 }
 
+/** @param name a user's name, with or without its host */
+export function isThunderbirdUser(name: string): boolean {
+  return name.includes(':thunderbird');
+}
+
 /**
  * Returns the user name under which an extra data set is retained. No token is ever issued for this name, and its data
  * is not purged while the account exists.

@@ -1,5 +1,6 @@
 /** Authenticates storage requests by verifying the token server's token and the request's Hawk MAC. */
 
+import { createHash } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
 import { openServiceToken } from '../../domain/assignments/service-token.ts';
@@ -13,6 +14,8 @@ import type { Caller } from './ports.ts';
 
 /** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
 const TOKEN_CACHE_SIZE = 5000;
+/** 132 bits of the hash rule out collisions, and keep a stored lease short. */
+const TOKEN_ID_CHARACTERS = 22;
 
 interface VerifiedToken extends Caller {
   /** Seconds since the epoch. */
@@ -65,6 +68,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
       expires,
       validAt: readValidAt(payload),
       owner: readOwner(payload),
+      tokenId: createHash('sha256').update(id).digest('base64url').slice(0, TOKEN_ID_CHARACTERS),
       key: Buffer.from(key),
       signedBy,
       address,

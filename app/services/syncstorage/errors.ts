@@ -43,6 +43,13 @@ export class NoSuchRecord extends StorageRefused {
   }
 }
 
+/** The user's lease is not the one on which the operation was decided. Nothing was changed. */
+export class LeaseChanged extends StorageRefused {
+  constructor() {
+    super("another device has changed the user's lease", { statusCode: 503 });
+  }
+}
+
 /** The token server has assigned a uid that has another owner, as it can after a restore of the accounts. */
 export class OwnerConflict extends StorageRefused {
   readonly conflict: UidConflict;

@@ -13,20 +13,17 @@ import { metricsOf } from '../../platform/metrics.ts';
 import { createAuthentication } from './authentication.ts';
 import { hostNameOf } from './config.ts';
 import { StorageRefused } from './errors.ts';
-import type { IsFirstSyncRunning } from './first-sync.ts';
 import type { NodeSecretsReader } from './node-secrets.ts';
 
 const OUTCOMES = {
   moved: { statusCode: 401, reason: 'the user has moved to this node' },
-  waiting: { statusCode: 503, reason: "the user has moved, but another device's first sync is running" },
-  unchecked: { statusCode: 503, reason: 'the user has moved, but their storage cannot be read' },
   unavailable: { statusCode: 503, reason: 'only the other node can serve the request' },
 } as const;
 
 export interface Failover {
   isForOtherNode(request: FastifyRequest): boolean;
   /** Chooses, logs and counts the error response, without reading the body. Never rejects. */
-  refuse(request: FastifyRequest, isFirstSyncRunning: IsFirstSyncRunning): Promise<StorageRefused>;
+  refuse(request: FastifyRequest): Promise<StorageRefused>;
 }
 
 interface FailoverOptions {
@@ -52,25 +49,17 @@ export function createFailover({ otherNodeUrl, secrets, now, log }: FailoverOpti
     now,
   });
 
-  const chooseOutcome = async (request: FastifyRequest, isFirstSyncRunning: IsFirstSyncRunning) => {
+  const chooseOutcome = async (request: FastifyRequest) => {
     if (!request.routeOptions.url?.includes('/1.5/:uid')) return 'unavailable';
     // The path still has the old uid, so it is not compared with the token's.
     const caller = await authenticate(request).catch(() => undefined);
-    if (caller === undefined) return 'unavailable';
-    try {
-      return (await isFirstSyncRunning(caller)) ? 'waiting' : 'moved';
-    } catch (error) {
-      // A 401 is also the right response to a revoked token.
-      if (error instanceof StorageRefused && error.statusCode === 401) return 'moved';
-      limitedLog(log, String(error)).warn({ err: error }, "cannot read a moved user's storage");
-      return 'unchecked';
-    }
+    return caller === undefined ? 'unavailable' : 'moved';
   };
 
   return {
     isForOtherNode: ({ headers }) => hostNameOf(headers.host ?? '') === otherHostName,
-    refuse: async (request, isFirstSyncRunning) => {
-      const outcome = await chooseOutcome(request, isFirstSyncRunning);
+    refuse: async (request) => {
+      const outcome = await chooseOutcome(request);
       const { statusCode, reason } = OUTCOMES[outcome];
       const line = { node: otherNodeUrl, route: request.routeOptions.url, method: request.method, statusCode, reason };
       metrics.count(`failover.${outcome}`);

@@ -24,6 +24,25 @@ export interface Caller {
    * @default - claims nothing
    */
   readonly owner?: string | undefined;
+  /** A hash of the token, which stands for its device. Undefined if the call has no token. */
+  readonly tokenId?: string | undefined;
+  /** Applies to `record` and to the writes. @default - ignores the lease, which `deleteAll` then deletes */
+  readonly leaseUpdate?: LeaseUpdate | undefined;
+}
+
+/**
+ * A compare-and-set of the user's lease (see lease/decide.ts), which the store treats as text. Null means no lease.
+ * The operation throws LeaseChanged unless the lease is `expected`, and a write that succeeds stores `next`.
+ */
+export interface LeaseUpdate {
+  readonly expected: string | null;
+  readonly next: string | null;
+}
+
+export interface StoredLease {
+  readonly text: string | null;
+  /** The store's clock, on which all instances agree. */
+  readonly now: number;
 }
 
 /** A partial update of a record. Undefined fields are left unchanged. */
@@ -146,6 +165,9 @@ export interface UserOperations {
   delete(target: Target, deletion: Deletion): Task<number>;
   /** Deletes all collections and open batches. `check` applies to the user. @returns the timestamp of the deletion */
   deleteAll(caller: Caller, check: Precondition): Task<number>;
+  readLease(caller: Caller): Task<StoredLease>;
+  /** A write that changes only the lease. */
+  updateLease(caller: Caller): Task;
 }
 
 /** What dbwriters and the service itself can do. These are idempotent, and may run beside a user's tasks. */

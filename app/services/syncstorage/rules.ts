@@ -1,9 +1,9 @@
-/** The rules that every store applies in its transactions: ownership, revocation, limits, quota and the end of a list. */
+/** The rules that every store applies in its transactions: ownership, revocation, lease, limits, quota and the end of a list. */
 
 import { randomBytes } from 'node:crypto';
-import { badRequest, OwnerConflict, StorageRefused, unavailable } from './errors.ts';
+import { badRequest, LeaseChanged, OwnerConflict, StorageRefused, unavailable } from './errors.ts';
 import { INTERNAL_LIMITS, LIMITS } from './limits.ts';
-import type { Caller, RecordChange, Selection, Upload } from './ports.ts';
+import type { Caller, LeaseUpdate, RecordChange, Selection, Upload } from './ports.ts';
 import { toSyncTime } from './times.ts';
 
 const BATCH_ID_BYTES = 16;
@@ -63,6 +63,15 @@ export function checkToken({ uid, validAt, owner }: Caller, access: UidAccess): 
   if (owner !== undefined && access.owner !== null && owner !== access.owner) throw new OwnerConflict({ uid, owner });
   if (access.revokedBefore > 0 && validAt < access.revokedBefore)
     throw revoked('has a new password, or was locked or signed out');
+}
+
+/** @throws LeaseChanged */
+export function checkLease(update: LeaseUpdate | undefined, stored: string | null): void {
+  if (update !== undefined && update.expected !== stored) throw new LeaseChanged();
+}
+
+export function changesLease(update: LeaseUpdate | undefined): boolean {
+  return update?.next !== update?.expected;
 }
 
 /**

@@ -13,7 +13,6 @@ import { createConflicts } from './conflicts.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
 import type { Failover } from './failover.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
-import { createFirstSyncCheck } from './first-sync.ts';
 import { INTERNAL_LIMITS, LIMITS } from './limits.ts';
 import type { Caller, RecordStore } from './ports.ts';
 import { createBodyThrottle } from './requests/body.ts';
@@ -57,9 +56,8 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const report = createFailureLog(log);
   const runUserTask = createUserScheduler(collectGarbageIfNeeded);
-  const isFirstSyncRunning = createFirstSyncCheck(store.users, runUserTask, now);
   const sendFailoverError = (reply: FastifyReply) =>
-    void failover?.refuse(reply.request, isFirstSyncRunning).then((error) => void sendError(reply, error));
+    void failover?.refuse(reply.request).then((error) => void sendError(reply, error));
   const app = createHttpServer({
     log,
     bodyBytesMax: SERVICE_CALL_BYTES_MAX,

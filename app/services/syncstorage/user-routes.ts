@@ -83,7 +83,8 @@ async function authenticateUser(request: FastifyRequest, { authenticate }: UserR
   const caller = await authenticate(request);
   if (caller.uid !== Number(uid)) throw new StorageRefused('the token is for another user', { statusCode: 401 });
   // The request pipeline fills in `slot` and `onAbort` later.
-  request.user = { uid: caller.uid, validAt: caller.validAt, owner: caller.owner, slot: undefined, onAbort: undefined };
+  const { validAt, owner, tokenId } = caller;
+  request.user = { uid: caller.uid, validAt, owner, tokenId, slot: undefined, onAbort: undefined };
 }
 
 /**

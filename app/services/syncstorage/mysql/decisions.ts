@@ -5,6 +5,8 @@ import {
   areUploadsRevoked,
   type BatchSize,
   bytesOnDisk,
+  changesLease,
+  checkLease,
   checkToken,
   checkUpload,
   sizeOfChanges,
@@ -22,6 +24,7 @@ export interface UserState extends UidAccess {
   readonly clock: number;
   readonly userModified: number;
   readonly revokedAt: number;
+  readonly lease: string | null;
   /** The quota usage. */
   readonly storedBytes: number;
   readonly hasDeletedCollections: 0 | 1;
@@ -61,16 +64,17 @@ export interface UploadDecision {
   readonly added: BatchSize;
   /** How far the upload would exceed the quota if it replaced nothing. If positive, `checkQuota` must pass too. */
   readonly excessBytes: number;
-  /** Whether it takes further statements: to set the owner, measure what it replaces, or reclaim disk space. */
+  /** Whether it takes further statements: to set the owner or lease, measure what it replaces, or reclaim disk space. */
   readonly needsOwnTransaction: boolean;
 }
 
 /**
  * @param recordId the record that the precondition applies to, instead of the collection
- * @throws StorageRefused if the caller's token is revoked, or the uid has another owner
+ * @throws StorageRefused if the caller's token is revoked, the uid has another owner, or the lease has changed
  */
 export function decideWrite(caller: Caller, { user, records }: StoredState, recordId?: string): WriteDecision {
   checkToken(caller, user);
+  checkLease(caller.leaseUpdate, user.lease);
   const record = records.find(({ id, expires }) => id === recordId && (expires === null || expires > user.clock));
   return {
     time: Math.max(user.clock, user.userModified + 1),
@@ -107,7 +111,8 @@ export function decideUpload(
     oldExpires: stored.get(id)?.expires ?? null,
   }));
   const excessBytes = user.storedBytes + bytesOnDisk(added) - quotaBytes;
-  const needsOwnTransaction = mustClaim(target, user) || excessBytes > 0 || user.hasDeletedCollections === 1;
+  const needsOwnTransaction =
+    mustClaim(target, user) || changesLease(target.leaseUpdate) || excessBytes > 0 || user.hasDeletedCollections === 1;
   return { time, changes, added, excessBytes, needsOwnTransaction };
 }
 

@@ -4,8 +4,8 @@ import { CompiledQuery } from 'kysely';
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
 import { IS_READ_ONLY } from '../../../storage/mysql/session.ts';
 import { createBatchedLookup } from '../../../storage/sql/batching.ts';
-import type { Caller, Precondition, StoredRecord, Target } from '../ports.ts';
-import { OWNED_UIDS_MAX } from '../rules.ts';
+import type { Caller, Precondition, StoredLease, StoredRecord, Target } from '../ports.ts';
+import { checkLease, OWNED_UIDS_MAX } from '../rules.ts';
 import { ACCESS_COLUMNS, type AccessRow, readOnlyError, readWithAccessCheck } from './access.ts';
 import { type Context, LARGE_BYTES, query, storedBytesSql } from './database.ts';
 
@@ -28,6 +28,7 @@ interface InfoRow extends UserRow {
 }
 
 interface RecordRow extends AccessRow {
+  readonly lease: string | null;
   /** Null if there is no such record. */
   readonly modified: number | null;
   readonly sortindex: number | null;
@@ -64,13 +65,15 @@ export function createReader(context: Context) {
     const [row] = await readWithAccessCheck(context, target, () =>
       query<RecordRow>(
         database,
-        `select ${ACCESS_COLUMNS}, r.modified, r.sortindex, r.bytes, if(r.bytes <= ?, r.payload, null) as payload
+        `select ${ACCESS_COLUMNS}, u.lease, r.modified, r.sortindex, r.bytes,
+         if(r.bytes <= ?, r.payload, null) as payload
        from ${USER_COLLECTIONS} and c.name = ?
        left join records r on r.collection = c.number and r.id = ? and (r.expires is null or r.expires > ${clock()})
        where u.uid = ?`,
         [bytesMax, target.collection, id, target.uid],
       ),
     );
+    checkLease(target.leaseUpdate, row.lease);
     if (row.modified === null) return undefined;
     if (row.bytes > bytesMax) return largeReads.run(() => readRecord(target, id, Number.MAX_SAFE_INTEGER));
     return { id, modified: row.modified, sortindex: row.sortindex, payload: row.payload?.toString() ?? '' };
@@ -126,6 +129,13 @@ export function createReader(context: Context) {
       );
       if (row?.isReadOnly !== 0) throw readOnlyError();
       return row.uids ?? [];
+    },
+    readLease: async (caller: Caller): Promise<StoredLease> => {
+      const select = `select ${ACCESS_COLUMNS}, u.lease as text, ${clock()} as now from users u where u.uid = ?`;
+      const [{ text, now }] = await readWithAccessCheck(context, caller, () =>
+        query<AccessRow & StoredLease>(database, select, [caller.uid]),
+      );
+      return { text, now };
     },
     record: (target: Target, id: string) => readRecord(target, id, LARGE_BYTES),
   };

@@ -34,7 +34,7 @@ export async function tryReplaceRecord(
   const { id, payload, sortindex = null, ttl } = change;
   const [state] = await execute<StateRow>(
     connection.database,
-    `select ${ACCESS_COLUMNS}, ${context.clock()} as clock, u.modified as userModified, u.revokedAt,
+    `select ${ACCESS_COLUMNS}, ${context.clock()} as clock, u.modified as userModified, u.revokedAt, u.lease,
        c.number as collection, c.modified as collectionModified, r.id, r.modified, r.bytes, r.expires,
        ${storedBytesSql()} as storedBytes,
        exists (select 1 from deletedCollections where uid = u.uid) as hasDeletedCollections
@@ -49,14 +49,16 @@ export async function tryReplaceRecord(
   const growth = growthOf(decision.changes, state.clock);
   const expires = ttl === undefined ? null : state.clock + ttl * 100;
   const newValues = [time, time, growth.bytes, time, payload, sortindex, expires];
+  const userValues = [target.uid, state.userModified, state.revokedAt, state.revokedBefore, state.lease];
   // Every other write changes the user's row, with two exceptions. Opening a batch uses quota, so the update requires
   // that no batch exists. Cleaning only frees quota and deletes records, and a deleted record fails the join.
   const update = prepared(
     `update ${TABLES} left join batches b on b.uid = u.uid
      set u.modified = ?, c.modified = ?, c.bytes = c.bytes + ?, r.modified = ?, r.payload = ?,
        r.sortindex = ifnull(?, r.sortindex), r.expires = ifnull(?, r.expires)
-     where u.uid = ? and u.modified = ? and u.revokedAt = ? and u.revokedBefore = ? and b.id is null`,
-    [target.collection, id, ...newValues, target.uid, state.userModified, state.revokedAt, state.revokedBefore],
+     where u.uid = ? and u.modified = ? and u.revokedAt = ? and u.revokedBefore = ? and u.lease <=> ?
+       and b.id is null`,
+    [target.collection, id, ...newValues, ...userValues],
   );
   // Even the first attempt may wait for a lock, because only one upload at a time takes this path.
   const { numAffectedRows } = await context.writeSlots.retryWhileLocked(() => connection.database.executeQuery(update));

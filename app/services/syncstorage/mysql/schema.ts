@@ -57,6 +57,7 @@ export const MIGRATIONS: readonly Migration[] = [
     statements: ['alter table users add column owner varchar(255), add index usersByOwner (owner)'],
     compatible: true,
   },
+  { name: '0003-leases', statements: ['alter table users add column lease varchar(1024)'], compatible: true },
 ];
 const STATEMENTS = MIGRATIONS.flatMap(({ statements }) => statements);
 

@@ -124,7 +124,7 @@ function lockAndRead({ clock }: Context, transaction: Database, uploads: readonl
   );
   return execute<StateRow>(
     transaction,
-    `select u.uid, u.owner, u.revokedBefore, u.revokedAt, u.modified as userModified, ${clock()} as clock,
+    `select u.uid, u.owner, u.revokedBefore, u.revokedAt, u.lease, u.modified as userModified, ${clock()} as clock,
        c.number as collection, c.modified as collectionModified, sent.id, r.modified, r.bytes, r.expires,
        sent.position, if(sent.position > 0, null, ${storedBytesSql('for share nowait')}) as storedBytes,
        if(sent.position > 0, null, exists (select 1 from deletedCollections force index (deletedCollectionsByUser)

@@ -50,6 +50,8 @@ export async function openMysqlRecords(options: MysqlOptions): Promise<RecordSto
       upload: asTask(store.upload),
       delete: asTask(store.delete),
       deleteAll: asTask(store.deleteAll),
+      readLease: asTask(store.readLease),
+      updateLease: asTask(store.updateLease),
     },
     admin: store,
     addresses: [address],

@@ -37,7 +37,7 @@ export async function readWriteState(
   const idList = ids.length === 0 ? null : ids;
   const [row] = await query<StateRow>(
     transaction,
-    `select ${clock()} as clock, u.modified as userModified, u.owner, u.revokedBefore, u.revokedAt,
+    `select ${clock()} as clock, u.modified as userModified, u.owner, u.revokedBefore, u.revokedAt, u.lease,
        c.number as collection, ifnull(c.modified, 0) as collectionModified, ${storedBytesSql()} as storedBytes,
        (select count(*) from collections where uid = u.uid) as collectionCount,
        (select count(*) from batches where uid = u.uid) as batchCount,

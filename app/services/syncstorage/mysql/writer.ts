@@ -6,8 +6,8 @@ import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts'
 import { createWriteProbe, type WriteProbe } from '../../../storage/mysql/write-probe.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
 import { LIMITS } from '../limits.ts';
-import type { Caller, Deletion, Precondition, Target, Upload, UploadResult } from '../ports.ts';
-import { type BatchSize, bytesOnDisk, checkQuota, newBatchId } from '../rules.ts';
+import type { Caller, Deletion, LeaseUpdate, Precondition, Target, Upload, UploadResult } from '../ports.ts';
+import { type BatchSize, bytesOnDisk, changesLease, checkQuota, newBatchId } from '../rules.ts';
 import { applyBatch, expireBatches, growBatch, measureReplaced, stageRecords } from './batches.ts';
 import { reclaim } from './cleaner.ts';
 import { type Context, idsOf, LARGE_BYTES, query } from './database.ts';
@@ -19,14 +19,17 @@ import { withUserLock } from './user-lock.ts';
 import { readWriteState } from './write-state.ts';
 
 export function createWriter(context: Context) {
-  const deleteAll = ({ uid, validAt, owner }: Caller, check?: Precondition) =>
-    withUserLock(context, { uid, owner }, async (transaction) => {
-      const target = { uid, validAt, owner, collection: '' };
-      const state = await readWriteState(context, transaction, { target });
-      const { time } = decideWrite(target, state);
+  const readUserState = (transaction: Database, caller: Caller) =>
+    readWriteState(context, transaction, { target: { ...caller, collection: '' } });
+  const deleteAll = (caller: Caller, check?: Precondition) =>
+    withUserLock(context, caller, async (transaction) => {
+      const { uid, leaseUpdate } = caller;
+      const state = await readUserState(transaction, caller);
+      const { time } = decideWrite(caller, state);
       check?.(state.user.userModified);
       await deleteCollections(transaction, { uid, name: null, time });
       await expireBatches(transaction, uid);
+      await storeLease(transaction, uid, leaseUpdate ?? { expected: state.user.lease, next: null });
       return time;
     });
   return {
@@ -37,6 +40,7 @@ export function createWriter(context: Context) {
         const { collection, clock } = state.user;
         const { time, lastModified } = decideWrite(target, state, recordId);
         check(lastModified);
+        await storeLease(transaction, target.uid, target.leaseUpdate);
         if (ids === undefined || collection === null) {
           await deleteCollections(transaction, { uid: target.uid, name: target.collection, time });
         } else {
@@ -46,6 +50,11 @@ export function createWriter(context: Context) {
         return time;
       }),
     deleteAll,
+    updateLease: (caller: Caller) =>
+      withUserLock(context, caller, async (transaction) => {
+        decideWrite(caller, await readUserState(transaction, caller));
+        await storeLease(transaction, caller.uid, caller.leaseUpdate);
+      }),
     deleteData: async (uid: number) => void (await deleteAll({ uid, validAt: OPERATOR_VALID_AT })),
     revokeUploads: (uid: number) =>
       withUserLock(context, { uid }, async (transaction) => {
@@ -119,6 +128,7 @@ async function storeUpload(context: Context, locked: LockedUpload): Promise<Uplo
   const decision = decideUpload(locked, state, context.quotaBytes);
   const { time, changes, added } = decision;
   await ensureSpace(locked, user, decision);
+  await storeLease(transaction, target.uid, target.leaseUpdate);
   const send = <Result>(statements: () => Promise<Result>) =>
     added.bytes > LARGE_BYTES ? context.largeWrites.run(statements) : statements();
   if (!upload.isLast) {
@@ -150,6 +160,11 @@ async function ensureSpace(
     checkQuota(upload, { batch: batch ?? undefined, added, excessBytes, replacedBytes });
   }
   if (hasDeletedCollections === 1) await reclaim(transaction, target.uid, Math.max(bytesOnDisk(added), 1));
+}
+
+async function storeLease(transaction: Database, uid: number, update: LeaseUpdate | undefined): Promise<void> {
+  if (changesLease(update))
+    await query(transaction, 'update users set lease = ? where uid = ?', [update?.next ?? null, uid]);
 }
 
 async function createCollection(transaction: Database, { uid, collection }: Target): Promise<number> {

@@ -24,6 +24,11 @@ export function checkConditions(
     throw new StorageRefused('the resource was not modified', { statusCode: 304, lastModified });
 }
 
+/** Whether the request is meant to update a resource that it has seen, as opposed to creating one. */
+export function namesStoredVersion({ headers }: Pick<FastifyRequest, 'headers'>): boolean {
+  return (parseTime(String(headers['x-if-unmodified-since'])) ?? 0) > 0;
+}
+
 function readTime(headers: IncomingHttpHeaders, name: string): number | undefined {
   const text = headers[name];
   if (text === undefined) return undefined;

@@ -3,6 +3,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { NoSuchRecord, StorageRefused } from '../errors.ts';
+import { withLease } from '../lease/operations.ts';
 import { checkConditions } from '../requests/conditions.ts';
 import { encodeCursor, readListRequest } from '../requests/selection.ts';
 import { LAST_MODIFIED, sendJson, serializeRecord } from '../responses.ts';
@@ -11,9 +12,10 @@ import { FORMATS, Listing } from './listing.ts';
 import { parseQuery, type RouteOptions, recordIdParam, targetOf, type UserRequest, type UserRoutes } from './routes.ts';
 
 export function readingRoutes({ store: { users }, report }: RouteOptions): UserRoutes {
+  const leased = withLease(users);
   return {
     *'GET /storage/:collection/:id'(request, reply, user) {
-      const record = yield* users.record(targetOf(request, user), recordIdParam(request));
+      const record = yield* leased.record(targetOf(request, user), recordIdParam(request));
       checkConditions(request, record?.modified ?? 0);
       if (record === undefined) throw new NoSuchRecord();
       sendJson(reply, record.modified, serializeRecord(record));

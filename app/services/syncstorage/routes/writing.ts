@@ -2,10 +2,11 @@
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { badRequest, NoSuchRecord } from '../errors.ts';
+import { withLease } from '../lease/operations.ts';
 import { LIMITS } from '../limits.ts';
 import type { Precondition, Task, Upload } from '../ports.ts';
 import { consumeBodyText } from '../requests/body.ts';
-import { checkConditions } from '../requests/conditions.ts';
+import { checkConditions, namesStoredVersion } from '../requests/conditions.ts';
 import { readContentType, readOneRecord, readUpload } from '../requests/records.ts';
 import { readIds } from '../requests/selection.ts';
 import { jsonObject, sendJson, sendWriteResult } from '../responses.ts';
@@ -20,9 +21,10 @@ const SIZE_HEADER_LIMITS = {
   'x-weave-total-bytes': LIMITS.max_total_bytes,
 } as const;
 
-export function writingRoutes({ store: { users }, report }: RouteOptions): UserRoutes {
+export function writingRoutes({ store, report }: RouteOptions): UserRoutes {
+  const leased = withLease(store.users);
   function* deleteAll(request: FastifyRequest, reply: FastifyReply, user: UserRequest): Task {
-    sendWriteResult(reply, yield* users.deleteAll(user, preconditionOf(request)), '{}');
+    sendWriteResult(reply, yield* leased.deleteAll(user, preconditionOf(request)), '{}');
   }
   return {
     *'PUT /storage/:collection/:id'(request, reply, user) {
@@ -31,9 +33,17 @@ export function writingRoutes({ store: { users }, report }: RouteOptions): UserR
       // A single record is always parsed as JSON, so this call only rejects unsupported types.
       readContentType(request.headers['content-type'], { isList: false });
       const changes = [readOneRecord(consumeBodyText(request.body), { id, collection: target.collection })];
+      const isUpdate = namesStoredVersion(request);
       // `recordId` makes the conditional headers apply to this record instead of its collection.
-      const upload = { changes, batch: undefined, isLast: true, recordId: id, check: preconditionOf(request) };
-      const { modified } = yield* users.upload(target, upload);
+      const upload = {
+        changes,
+        batch: undefined,
+        isLast: true,
+        recordId: id,
+        isUpdate,
+        check: preconditionOf(request),
+      };
+      const { modified } = yield* leased.upload(target, upload);
       sendWriteResult(reply, modified, formatSyncTime(modified));
     },
     *'POST /storage/:collection'(request, reply, user) {
@@ -45,7 +55,7 @@ export function writingRoutes({ store: { users }, report }: RouteOptions): UserR
       // Yield to other users, because parsing the largest upload takes as long as storing it.
       yield;
       const upload = { changes: accepted, check: preconditionOf(request), ...batchParams };
-      const { modified, batch } = yield* users.upload(target, upload);
+      const { modified, batch } = yield* leased.upload(target, upload);
       const [firstFailure] = failed.values();
       if (firstFailure !== undefined)
         report({ request, statusCode: 200, reason: `${failed.size} records failed, the first with: ${firstFailure}` });
@@ -67,12 +77,12 @@ export function writingRoutes({ store: { users }, report }: RouteOptions): UserR
         const recordExists = modified !== 0;
         if (!recordExists) throw new NoSuchRecord();
       };
-      sendDeletionResult(reply, yield* users.delete(target, { ids: [id], recordId: id, check }));
+      sendDeletionResult(reply, yield* leased.delete(target, { ids: [id], recordId: id, check }));
     },
     *'DELETE /storage/:collection'(request, reply, user) {
       const target = targetOf(request, user);
       const ids = readIds(parseQuery(request));
-      sendDeletionResult(reply, yield* users.delete(target, { ids, check: preconditionOf(request) }));
+      sendDeletionResult(reply, yield* leased.delete(target, { ids, check: preconditionOf(request) }));
     },
     'DELETE /storage': deleteAll,
     // The empty path is the user's endpoint itself.

@@ -87,7 +87,8 @@ export const MIGRATIONS: readonly string[] = [
 const COMPATIBLE_TABLES = `
   CREATE TABLE IF NOT EXISTS revokedTokens (uid INTEGER PRIMARY KEY, revokedBefore INTEGER NOT NULL) STRICT;
   CREATE TABLE IF NOT EXISTS owners (uid INTEGER PRIMARY KEY, owner TEXT NOT NULL) STRICT;
-  CREATE INDEX IF NOT EXISTS ownersByName ON owners (owner)`;
+  CREATE INDEX IF NOT EXISTS ownersByName ON owners (owner);
+  CREATE TABLE IF NOT EXISTS leases (uid INTEGER PRIMARY KEY, lease TEXT NOT NULL) STRICT`;
 
 /** The file was written by a newer release. Nothing was changed. */
 export class RecordsRefused extends Error {

@@ -12,6 +12,7 @@ import type { Caller, RecordStore, Target, Task, Upload, UserOperations } from '
 import {
   areUploadsRevoked,
   bytesOnDisk,
+  checkLease,
   checkQuota,
   checkToken,
   checkUidNotRevoked,
@@ -23,6 +24,7 @@ import { type Batches, createBatches } from './batches.ts';
 import { type Cleaner, createCleaner } from './cleaner.ts';
 import { createFlusher, type Flusher, type FlushFile } from './flusher.ts';
 import { createStorageHealth } from './health.ts';
+import { createLeases, type Leases } from './leases.ts';
 import { createOwners, type Owners } from './owners.ts';
 import { createStorageReader, type StorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
@@ -55,10 +57,12 @@ interface Dependencies {
   readonly cleaner: Cleaner;
   readonly revoked: RevokedUsers;
   readonly owners: Owners;
+  readonly leases: Leases;
   readonly writeLock: WriteLock;
   readonly flush: Flusher['flush'];
   readonly isFlushed: Flusher['isFlushed'];
   readonly quotaBytes: number | undefined;
+  readonly now: () => number;
 }
 
 /** Closing the store closes the database. The store exposes its `writer` so that tests can set up data directly. */
@@ -83,6 +87,7 @@ export function createSqliteStore(
   const cleaner = createCleaner(database, now);
   const revoked = createRevokedUsers(database, now);
   const owners = createOwners(database, writeLock.noteFailure);
+  const leases = createLeases(database);
   const health = createStorageHealth(database, { now: () => performance.now() });
   return {
     users: writes.wrap(
@@ -93,10 +98,12 @@ export function createSqliteStore(
         cleaner,
         revoked,
         owners,
+        leases,
         writeLock,
         flush,
         isFlushed,
         quotaBytes,
+        now,
       }),
     ),
     admin: {
@@ -104,7 +111,11 @@ export function createSqliteStore(
       lastUploadOf: async (uid) => reader.lastUpload(uid),
       ownerOf: async (uid) => owners.ownerOf(uid),
       uidsOf: async (owner) => owners.uidsOf(owner),
-      deleteData: (uid) => durably(uid, () => writer.deleteCollections(uid)),
+      deleteData: (uid) =>
+        durably(uid, () => {
+          writer.deleteCollections(uid);
+          leases.remove(uid);
+        }),
       revokeUploads: (uid) => durably(uid, () => revoked.add([uid])),
       revokeTokens: (uid, before) => durably(uid, () => revoked.revokeTokens(uid, before)),
       clean: () => writes.run(cleaner.clean),
@@ -129,7 +140,7 @@ export function createSqliteStore(
 }
 
 function createUserOperations(deps: Dependencies): UserOperations {
-  const { reader, writer, batches, cleaner, revoked, owners, writeLock, flush, isFlushed } = deps;
+  const { reader, writer, batches, cleaner, revoked, owners, leases, writeLock, flush, isFlushed } = deps;
   /**
    * The first step of every operation. It checks that the caller may use the uid, and ensures that the user's earlier
    * writes are durable and fully applied.
@@ -141,15 +152,28 @@ function createUserOperations(deps: Dependencies): UserOperations {
     // If the uid has no owner yet, this stores the caller's account as its owner.
     const owner = owners.claim(caller);
     checkToken(caller, { owner, revokedBefore: revoked.revokedBefore(uid) });
+    checkLease(caller.leaseUpdate, leases.textOf(uid));
     // A crash or a full disk may have interrupted the user's last batch.
     yield* writer.applyCommittedBatch(uid);
   }
   /**
-   * Makes a write durable, and applies the batch that it committed, if any. Applying needs no second flush, because it
-   * is repeated after a crash.
+   * Stores a write's lease, and makes both durable. They are separate transactions, which is safe: after a crash
+   * between them, the client has no response, and the lease's rules check the stored `meta/global`.
    */
-  function* flushAndApply(uid: number): Task {
-    yield flush(uid);
+  function* finishWrite(caller: Caller): Task {
+    try {
+      leases.update(caller);
+    } finally {
+      yield flush(caller.uid);
+    }
+  }
+  /**
+   * Finishes a write, and applies the batch that it committed, if any. Applying needs no second flush, because it is
+   * repeated after a crash.
+   */
+  function* flushAndApply(caller: Caller): Task {
+    const { uid } = caller;
+    yield* finishWrite(caller);
     const waitAfter = writeLock.createWaiter();
     for (;;) {
       try {
@@ -221,12 +245,12 @@ function createUserOperations(deps: Dependencies): UserOperations {
       if (!isLast) {
         const id = batch ?? batches.start(target);
         yield* batches.add(id, changes);
-        yield flush(target.uid);
+        yield* finishWrite(target);
         return { modified: reader.collectionModified(target), batch: id };
       }
       if (batch !== undefined) yield* batches.add(batch, changes);
       const modified = batch === undefined ? writer.write(target, changes) : yield* commitBatch(target, batch);
-      yield* flushAndApply(target.uid);
+      yield* flushAndApply(target);
       return { modified };
     },
     *delete(target, { ids, recordId, check }) {
@@ -234,15 +258,24 @@ function createUserOperations(deps: Dependencies): UserOperations {
       const { uid, collection } = target;
       check(recordId === undefined ? reader.collectionModified(target) : recordModified(reader, target, recordId));
       const time = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
-      yield* flushAndApply(uid);
+      yield* flushAndApply(target);
       return time;
     },
     *deleteAll(caller, check) {
       yield* prepareAccess(caller);
       check(reader.userModified(caller.uid));
       const time = writer.deleteCollections(caller.uid);
-      yield flush(caller.uid);
+      if (caller.leaseUpdate === undefined) leases.remove(caller.uid);
+      yield* finishWrite(caller);
       return time;
+    },
+    *readLease(caller) {
+      yield* prepareAccess(caller);
+      return { text: leases.textOf(caller.uid), now: deps.now() };
+    },
+    *updateLease(caller) {
+      yield* prepareAccess(caller);
+      yield* finishWrite(caller);
     },
   };
 }

@@ -66,6 +66,7 @@ export function createWriteRunner({ file, openFiles, writeLock }: Dependencies):
       upload: (target, upload) => runTask(() => users.upload(target, upload)),
       delete: (target, deletion) => runTask(() => users.delete(target, deletion)),
       deleteAll: (caller, check) => runTask(() => users.deleteAll(caller, check)),
+      updateLease: (caller) => runTask(() => users.updateLease(caller)),
     }),
   };
 }

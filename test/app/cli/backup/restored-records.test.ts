@@ -24,6 +24,11 @@ afterEach(() => folder.remove());
 const backUp = () => command('backup', join(folder.path, 'box.tar.gz'), '--data', box.folder);
 const restore = (to = box.folder) => command('restore', join(folder.path, 'box.tar.gz'), '--data', to);
 
+function run(statement: string) {
+  using records = openRecords(join(box.folder, 'records.sqlite'));
+  return records.prepare(statement).all();
+}
+
 test('a restore replaces the global sync id and advances the collection timestamps', async () => {
   await backUp();
   // Write with a clock that is an hour ahead.
@@ -72,6 +77,35 @@ test('data that a user deleted after the backup is restored only into a new fold
   const other = stoppedBoxAt(join(folder.path, 'other'));
   await restore(other.folder);
   expect(other.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
+});
+
+test("a lease comes from the same database as its user's data", async () => {
+  // The account of 103 is deleted, and 102 first syncs after the backup.
+  run("INSERT INTO leases VALUES (101, 'backup'), (102, 'backup'), (103, 'backup')");
+  await backUp();
+  box.addSyncUser(102, 'bo');
+  box.withRecords((records) => records.write({ ...META, uid: 102 }, [record('global', '{}')]));
+  run("UPDATE leases SET lease = 'current'");
+  await restore();
+  expect(run('SELECT uid, lease FROM leases')).toEqual([
+    { uid: 101, lease: 'backup' },
+    { uid: 102, lease: 'current' },
+  ]);
+});
+
+test('a user whose first sync was unfinished in the backup keeps their current data', async () => {
+  box.withRecords((records) => records.write(META, [record('global', '{"syncID":"aaaaaaaaaaaa"}')]));
+  run("INSERT INTO leases VALUES (101, 'backup')");
+  await backUp();
+  box.withRecords((records) => {
+    records.write(ANAS, [record('b', 'later')]);
+    records.write(META, [record('global', JSON.stringify(GLOBAL))]);
+  });
+  await restore();
+  box.withRecords((records) => {
+    expect(JSON.parse(records.record(META, 'global')?.payload ?? '')).toEqual(GLOBAL);
+    expect(records.record(ANAS, 'b')?.payload).toBe('later');
+  });
 });
 
 test('a lost records database is not mistaken for a deletion by the user', async () => {

@@ -104,28 +104,11 @@ test("a valid token neither reads nor changes its own data under the other node'
   expect((await service.user(8)('GET', '/storage/forms/a')).json).toMatchObject({ payload: 'kept' });
 });
 
-const putMetaGlobal = (content: object) =>
-  service.user(8)('PUT', '/storage/meta/global', { body: { payload: JSON.stringify(content) } });
-
-test("a second device follows only after the first one's upload", async () => {
-  await putMetaGlobal({ syncID: 'a', storageVersion: 5 });
-  expect(await send(MOVED_TOKEN)).toEqual(UNAVAILABLE);
-  await putMetaGlobal({ syncID: 'a', storageVersion: 5, engines: { bookmarks: { version: 2, syncID: 'b' } } });
+test("a user who has moved gets 401 even during another device's first sync, and then 503 under this node's name", async () => {
+  const payload = JSON.stringify({ syncID: 'a', storageVersion: 5 });
+  await service.user(8, { salt: 'other' })('PUT', '/storage/meta/global', { body: { payload } });
   expect(await send(MOVED_TOKEN)).toEqual(UNAUTHORIZED);
-});
-
-test('an oversized meta/global is not parsed', async () => {
-  await putMetaGlobal({ padding: 'x'.repeat(20_000) });
-  expect(await send(MOVED_TOKEN)).toEqual(UNAUTHORIZED);
-});
-
-test('a first sync that never ends holds the other devices back for 30 minutes', async () => {
-  const token = tokenOf({ uid: 8, expires: START / 1000 + 3600 });
-  await putMetaGlobal({ syncID: 'a', storageVersion: 5 });
-  service.clock.ms += 29 * 60_000;
-  expect(await send(token)).toEqual(UNAVAILABLE);
-  service.clock.ms += 2 * 60_000;
-  expect(await send(token)).toEqual(UNAUTHORIZED);
+  expect((await service.user(8)('GET', '/storage/meta/global')).status).toBe(503);
 });
 
 test('responds with 503 if the secrets cannot be read', async () => {

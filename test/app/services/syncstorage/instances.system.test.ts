@@ -51,6 +51,21 @@ async function onBoth(uid: number, ...[method, path, options]: Parameters<SendRe
 const rowsOf = (count: number, row: (index: number) => string) =>
   Array.from({ length: count }, (_, index) => row(index));
 
+test('of two simultaneous fresh starts, one gets the lease, and both instances know which', async () => {
+  const body = { payload: '{"syncID":"a","storageVersion":5}' };
+  for (let uid = 1001; uid <= 1050; uid += 1) {
+    const starts = [fast, slow].map(({ user }, index) =>
+      user(uid, { salt: String(index) })('PUT', '/storage/meta/global', { body }),
+    );
+    const statuses = (await Promise.all(starts)).map(({ status }) => status);
+    expect(statuses.toSorted()).toEqual([200, 503]);
+    const reads = [slow, fast].map(({ user }, index) =>
+      user(uid, { salt: String(index) })('GET', '/storage/meta/global'),
+    );
+    expect((await Promise.all(reads)).map(({ status }) => status)).toEqual(statuses);
+  }
+});
+
 test("a new user's conditional write and a batch's commit each have one winner", async () => {
   const headers = { 'x-if-unmodified-since': '0' };
   expect(await onBoth(1, 'PUT', '/storage/meta/global', { body: {}, headers })).toEqual([200, 412]);

@@ -18,7 +18,7 @@ test('records, open batches and revocations survive the migration, which 50ec2a2
     await sql(definition);
     if (rows.length > 0) await query(server().operator.database, `insert into ${name} (${columns}) values ?`, [rows]);
   }
-  expect(await setUp()).toEqual(['0002-owners']);
+  expect(await setUp()).toEqual(['0002-owners', '0003-leases']);
   expect(await sql('select name from versions where not compatible')).toEqual([{ name: '0001-records' }]);
 
   await using cleanup = new AsyncDisposableStack();

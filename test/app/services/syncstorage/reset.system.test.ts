@@ -6,24 +6,16 @@ import { startBox } from '../../../../tools/rigs/box.ts';
 import { hasFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
 import { startRecordingForwarder } from '../../../../tools/rigs/recording-forwarder.ts';
 import { signUp, startSyncingFirefox, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
+import { expireToken } from '../../../e2e/firefox/convergence/sync-controls.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { eventually } from '../../../support/until.ts';
 import { dataOf } from './support/firefox-data.ts';
 import { useMysqlRecords } from './support/mysql-records.ts';
 import { startStorageProcess } from './support/storage-process.ts';
 
-declare const ChromeUtils: {
-  importESModule(name: string): { Weave: { Service: { identity: { _token: { expiration: number } } } } };
-};
-
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const BANK = { origin: 'https://bank.example', username: 'ana', password: 'a secret of the bank' };
 const { settings, sql } = useMysqlRecords();
-
-/** Runs inside Firefox, instead of waiting for an hour. */
-async function expireToken(): Promise<void> {
-  ChromeUtils.importESModule('resource://services-sync/main.sys.mjs').Weave.Service.identity._token.expiration = 0;
-}
 
 /** Copies all tables. @returns a function that puts the copies in their place */
 async function backUp(): Promise<() => Promise<unknown>> {

@@ -23,7 +23,7 @@ export interface StorageProcess {
   readonly file: string;
   url(): string;
   /** Returns a user's request function, which rejects if the service dies before responding. */
-  user(uid: number): SendRequest;
+  user(uid: number, claims?: object): SendRequest;
   /** The peak resident memory so far. */
   peakMegabytes(): number;
   /** Kills the process with SIGKILL. */
@@ -70,7 +70,7 @@ export async function startStorageProcess(
   return {
     file,
     url: () => url,
-    user: (uid) => (method, path, options) => send(url, { uid, method, path, ...options }),
+    user: (uid, claims) => (method, path, options) => send(url, { uid, claims, method, path, ...options }),
     kill: async () => void (await stopProcess(child, 'SIGKILL')),
     start,
     peakMegabytes: () => Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) / 1024,
@@ -85,15 +85,22 @@ export async function startStorageProcess(
   };
 }
 
+interface UserRequest {
+  readonly uid: number;
+  readonly claims: object | undefined;
+  readonly method: string;
+  readonly path: string;
+}
+
 async function send(
   url: string,
-  { uid, method, path, body, headers }: { uid: number; method: string; path: string } & Parameters<SendRequest>[2],
+  { uid, claims, method, path, body, headers }: UserRequest & Parameters<SendRequest>[2],
 ): Promise<StorageResponse> {
   const resource = `/1.5/${uid}${path}`;
   const response = await fetch(url + resource, {
     method,
     headers: {
-      authorization: authorizationOf(tokenOf({ uid, valid_at: START }), { method, resource }),
+      authorization: authorizationOf(tokenOf({ uid, valid_at: START, ...claims }), { method, resource }),
       'content-type': 'application/json',
       ...headers,
     },

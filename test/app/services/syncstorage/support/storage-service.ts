@@ -67,7 +67,6 @@ export function openStorageService(options: ServiceOptions = {}) {
     ...serveStore(store, clock, options),
     database,
     writer: store.writer,
-    operations: store.users,
     clean: createCleaner(database, now).clean,
   };
 }
@@ -108,6 +107,7 @@ export function serveStore(store: RecordStore, clock: { ms: number }, options: S
     secrets,
     secretsReader,
     admin,
+    operations: store.users,
     user: (uid: number, claims: object = {}): SendRequest => userOf(uid, claims, { app, clock }),
     close: async () => {
       await app.close();

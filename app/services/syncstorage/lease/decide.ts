@@ -1,0 +1,235 @@
+/**
+ * The rules of the lease, which lets one device at a time fill an empty storage. docs/design/first-sync.md describes
+ * the behavior of Firefox that each rule depends on. Times are in hundredths of a second.
+ */
+
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../platform/durations.ts';
+import { unavailable } from '../errors.ts';
+import { toSyncTime } from '../times.ts';
+import { isUnfinished, looksInterrupted, looksTabsOnly, type MetaGlobal } from './meta-global.ts';
+
+const IDLE_TIME_MAX = toSyncTime(MINUTE_MS);
+const LEASE_TIME_MAX = toSyncTime(30 * MINUTE_MS);
+/** Firefox repeats a failed sync within 30 minutes. */
+const INTERRUPTED_LIST_WAIT = toSyncTime(HOUR_MS);
+/** An open Firefox runs a full sync at least once an hour, unless partial ones postpone it. */
+const SECOND_DEVICE_WAIT = toSyncTime(2 * HOUR_MS);
+/** A computer can sleep through a vacation. Until then, each of the user's writes costs a few more statements. */
+const FORMER_HOLDER_RETENTION = toSyncTime(30 * DAY_MS);
+const FORMER_HOLDERS_MAX = 4;
+
+interface Holder {
+  readonly tokenId: string;
+  readonly startedAt: number;
+  readonly renewedAt: number;
+  /** Whether its last write was outside `meta` and `crypto`, which shows that it has downloaded its keys. */
+  readonly hasKeys: boolean;
+  /** True from a takeover until its next write, which is its wipe. */
+  readonly mustWipe: boolean;
+}
+
+/** A device whose first sync was taken over, and which may not know that yet. */
+interface FormerHolder extends Pick<Holder, 'tokenId' | 'hasKeys'> {
+  readonly replacedAt: number;
+}
+
+/** Stored as JSON, which instances of two releases must be able to share. */
+export interface Lease {
+  /** Stays after the lease has expired, until the first sync is finished or taken over. */
+  readonly holder?: Holder | undefined;
+  /** The first takeover since the last finished sync. */
+  readonly takenOverAt?: number | undefined;
+  readonly formerHolders: readonly FormerHolder[];
+  /**
+   * Set while a former holder may still return with a renewed token. It is the last token that has read or stored
+   * `meta/global`, which a former holder has not.
+   */
+  readonly trustedTokenId?: string | undefined;
+}
+
+interface PutMeta {
+  readonly kind: 'put-meta';
+  readonly meta: MetaGlobal;
+  /** Whether its precondition names a stored version. */
+  readonly isUpdate: boolean;
+}
+
+export type Operation =
+  | { readonly kind: 'read-meta' | 'read-keys' | 'wipe' }
+  | PutMeta
+  | { readonly kind: 'upload' | 'delete-records' | 'delete-collection'; readonly collection: string };
+
+export interface Situation {
+  readonly lease: Lease;
+  readonly tokenId: string;
+  readonly isThunderbird: boolean;
+  readonly now: number;
+  /** The stored `meta/global`. */
+  readonly stored: MetaGlobal | undefined;
+  /** Whether `meta/syncids` exists. Clients that write it may leave `meta/global` without engines for good. */
+  readonly hasSyncIds: boolean;
+}
+
+export interface Decision {
+  /** The lease after the operation. */
+  readonly lease: Lease;
+  /** Whether the operation must treat the stored record that it names as missing. */
+  readonly ignoresRecord?: boolean;
+  /** Whether to store the lease, but reject the operation, and make its device download the setup records again. */
+  readonly requiresRefresh?: boolean;
+}
+
+/** @throws StorageRefused 503 */
+export function decide(operation: Operation, before: Situation): Decision {
+  const situation = { ...before, lease: withoutOutdated(before) };
+  if (operation.kind === 'read-keys') return decideKeysRead(situation);
+  if (operation.kind === 'read-meta') return decideMetaRead(situation);
+  return decideChange(operation, situation);
+}
+
+/** Hides the keys from devices that would adopt them but keep their own `meta/global`. They then start afresh. */
+function decideKeysRead(situation: Situation): Decision {
+  const { lease } = situation;
+  const mustWipe = isHolder(situation) && lease.holder?.mustWipe === true;
+  return { lease, ignoresRecord: mustWipe || findFormerHolder(situation)?.hasKeys === false };
+}
+
+function decideMetaRead(situation: Situation): Decision {
+  rejectIfHeldByOther(situation);
+  // A former holder reads the record only after it has discarded its own.
+  const formerHolders = situation.lease.formerHolders.filter(({ tokenId }) => tokenId !== situation.tokenId);
+  return { lease: { ...trustCaller(situation), formerHolders }, ignoresRecord: isAbandoned(situation) };
+}
+
+function decideChange(operation: Operation, situation: Situation): Decision {
+  // Without `meta/global`, an upload cannot disturb a first sync, which deletes each collection before using it.
+  const isOrdinaryUpload = operation.kind === 'upload' && !isSetupCollection(operation.collection);
+  if (isOrdinaryUpload && situation.stored === undefined) return { lease: renew(situation, operation) };
+
+  rejectIfHeldByOther(situation);
+  if (findFormerHolder(situation) !== undefined)
+    throw unavailable("another device has taken over this device's first sync");
+  if (operation.kind === 'put-meta') {
+    rejectIfPartial(operation, situation);
+    return isUnfinished(operation.meta) ? startFirstSync(operation, situation) : finishFirstSync(situation);
+  }
+  if (isHolder(situation)) return { lease: renew(situation, operation) };
+  if (deletesSuccessorsData(operation, situation) && mayBeFormerHolder(situation))
+    return treatAsFormerHolder(situation);
+  // A phone's fresh start begins with the wipe.
+  return { lease: operation.kind === 'wipe' ? takeOver(situation) : situation.lease };
+}
+
+function startFirstSync(operation: PutMeta, situation: Situation): Decision {
+  const { lease, tokenId, now, stored } = situation;
+  if (isHolder(situation)) return { lease: renew(situation, operation) };
+  if (stored !== undefined && !isAbandoned(situation)) return { lease };
+  const replacesRecord = stored !== undefined;
+  const holder = { tokenId, startedAt: now, renewedAt: now, hasKeys: false, mustWipe: replacesRecord };
+  return { lease: { ...takeOver(situation), holder }, ignoresRecord: replacesRecord };
+}
+
+function finishFirstSync(situation: Situation): Decision {
+  return { lease: withoutFirstSync(trustCaller(situation)) };
+}
+
+/** Firefox ignores this error, and sends its list of engines again after its next sync. */
+function rejectIfPartial({ meta, isUpdate }: PutMeta, situation: Situation): void {
+  const { lease, now, stored, hasSyncIds, isThunderbird } = situation;
+  const { holder, takenOverAt = now } = lease;
+  // The sync id also identifies a holder whose token has been renewed.
+  if (holder === undefined || stored === undefined || stored.syncId !== meta.syncId || hasSyncIds) return;
+  // If every engine has failed, Firefox updates the record without a list.
+  const isInterrupted = isUnfinished(meta) ? isUpdate : !isThunderbird && looksInterrupted(meta);
+  // Such a sync has uploaded data, which the next device would wipe as long as the list is missing.
+  const awaitsRetry = isInterrupted && Math.abs(now - holder.startedAt) < INTERRUPTED_LIST_WAIT;
+  // Tabs matter only to a second device, so their wait runs only once there is one.
+  const hasWaited = now - takenOverAt >= SECOND_DEVICE_WAIT;
+  if (!hasWaited && (awaitsRetry || looksTabsOnly(meta)))
+    throw unavailable('the first sync was partial, and its list of engines would turn off the others');
+}
+
+function rejectIfHeldByOther(situation: Situation): void {
+  if (isActive(situation) && !isHolder(situation)) throw unavailable("another device's first sync is running");
+}
+
+/** Also drops the holder if its record was finished by a route or a release that knows no leases. */
+function withoutOutdated(situation: Situation): Lease {
+  const { now, stored, hasSyncIds } = situation;
+  const isFinished = stored !== undefined && (!isUnfinished(stored) || (hasSyncIds && !isActive(situation)));
+  const lease = isFinished ? withoutFirstSync(situation.lease) : situation.lease;
+  const formerHolders = lease.formerHolders.filter(({ replacedAt }) => now - replacedAt < FORMER_HOLDER_RETENTION);
+  return { ...lease, formerHolders };
+}
+
+function withoutFirstSync({ formerHolders, trustedTokenId }: Lease): Lease {
+  return { formerHolders, trustedTokenId };
+}
+
+function isHolder({ lease, tokenId }: Situation): boolean {
+  return lease.holder?.tokenId === tokenId;
+}
+
+/** A clock that was set back must not extend the lease. */
+function isActive({ lease: { holder }, now }: Situation): boolean {
+  if (holder === undefined) return false;
+  return Math.abs(now - holder.renewedAt) < IDLE_TIME_MAX && Math.abs(now - holder.startedAt) < LEASE_TIME_MAX;
+}
+
+/** Whether another token's lease has expired before its first sync was finished. */
+function isAbandoned(situation: Situation): boolean {
+  return situation.lease.holder !== undefined && !isHolder(situation) && !isActive(situation);
+}
+
+function findFormerHolder({ lease, tokenId }: Situation): FormerHolder | undefined {
+  return lease.formerHolders.find((former) => former.tokenId === tokenId);
+}
+
+/** Firefox also deletes an unlisted collection when the user turns its type on, and a 503 would undo that choice. */
+function deletesSuccessorsData(operation: Operation, { stored }: Situation): boolean {
+  if (operation.kind !== 'delete-collection') return operation.kind === 'wipe';
+  return stored?.engines?.includes(operation.collection) ?? true;
+}
+
+function mayBeFormerHolder({ lease: { formerHolders, trustedTokenId }, tokenId }: Situation): boolean {
+  return formerHolders.length > 0 && trustedTokenId !== undefined && trustedTokenId !== tokenId;
+}
+
+/** Happens only a few times for each takeover, so that a client which never reads `meta/global` is not locked out. */
+function treatAsFormerHolder({ lease, tokenId, now }: Situation): Decision {
+  const formerHolders = withFormerHolder(lease, { tokenId, hasKeys: false, replacedAt: now });
+  // A device that had keys resets at its next sync. One that had none may come back with yet another token.
+  const mayReturnAgain =
+    lease.formerHolders.some(({ hasKeys }) => !hasKeys) && formerHolders.length < FORMER_HOLDERS_MAX;
+  const trustedTokenId = mayReturnAgain ? lease.trustedTokenId : undefined;
+  // It may be the holder's own full sync, which then needs time to start again.
+  const takenOverAt = lease.holder && now;
+  return { lease: { ...lease, formerHolders, takenOverAt, trustedTokenId }, requiresRefresh: true };
+}
+
+function trustCaller({ lease, tokenId }: Situation): Lease {
+  return lease.trustedTokenId === undefined ? lease : { ...lease, trustedTokenId: tokenId };
+}
+
+function renew(situation: Situation, operation: Operation): Lease {
+  const { lease, now } = situation;
+  if (lease.holder === undefined || !isHolder(situation)) return lease;
+  const hasKeys = 'collection' in operation && !isSetupCollection(operation.collection);
+  return { ...lease, holder: { ...lease.holder, renewedAt: now, hasKeys, mustWipe: false } };
+}
+
+/** Makes the holder, if there is one, a former holder. */
+function takeOver({ lease, tokenId, now }: Situation): Lease {
+  const { holder, takenOverAt = now } = lease;
+  if (holder === undefined) return lease;
+  const formerHolders = withFormerHolder(lease, { tokenId: holder.tokenId, hasKeys: holder.hasKeys, replacedAt: now });
+  return { takenOverAt, formerHolders, trustedTokenId: tokenId };
+}
+
+function withFormerHolder({ formerHolders }: Lease, former: FormerHolder): readonly FormerHolder[] {
+  return [...formerHolders, former].slice(-FORMER_HOLDERS_MAX);
+}
+
+function isSetupCollection(name: string): boolean {
+  return name === 'meta' || name === 'crypto';
+}
