@@ -65,8 +65,12 @@ const FULL = {
       'app/services/syncstorage/store/**',
     ],
   },
+  convergence: {
+    timeoutMinutes: 75,
+    triggers: ['app/services/{syncstorage,tokenserver}/**'],
+  },
   'newest-firefox': {
-    timeoutMinutes: 45,
+    timeoutMinutes: 105,
     triggers: [
       'app/{box,client}/**',
       'app/cli/{backup,firefox}/**',

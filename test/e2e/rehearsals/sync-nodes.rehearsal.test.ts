@@ -116,11 +116,12 @@ test('making accounts writable moves nobody, and an account of the lost node can
 
 test('after the evacuation, the running Firefoxes converge, including what they saved during the outage', async () => {
   await followRunbook('Evacuate a lost Sync node');
-  // Storage cannot order two browsers that follow in the same instant, so the laptop goes first.
-  await eventually(async () => {
-    await laptop.call('sync');
-    expect(await laptop.call('endpoint')).toContain(SECOND_NODE);
-  }, RETRIES);
+  const follow = (device: Device) =>
+    eventually(async () => {
+      await device.call('sync');
+      expect(await device.call('endpoint')).toContain(SECOND_NODE);
+    }, RETRIES);
+  await Promise.all([laptop, desktop].map(follow));
   await expectSynced('ferry', { from: laptop, to: desktop });
   for (const site of ['bank', 'ferry', 'train']) {
     await expectSynced(site, { from: desktop, to: laptop });

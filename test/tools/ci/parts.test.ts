@@ -34,7 +34,8 @@ describe('the parts', () => {
   });
 
   test('repeat every system test that starts Firefox with the newest one', () => {
-    const startsFirefox = (path: string) => /\bstart(Syncing)?Firefox\(/.test(readFileSync(path, 'utf8'));
+    const startsFirefox = (path: string) =>
+      /\bstart(Firefox|SyncingFirefox|Recovery)\(/.test(readFileSync(path, 'utf8'));
     const expected = TEST_FILES.filter((path) => laneOf(path) === 'system' && startsFirefox(path)).toSorted();
     expect(expected).toContain('test/e2e/firefox/journey.system.test.ts');
     expect(commandsOf('newest-firefox')).toEqual([['test:firefox', '--', '--runTestsByPath', ...expected]]);

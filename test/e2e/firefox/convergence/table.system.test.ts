@@ -1,0 +1,95 @@
+/** Two real Firefoxes meet an empty storage, for each cause and at several points of the first one's upload. */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import { describe, expect, jest, test } from '@jest/globals';
+import { hasFirefox } from '../../../../tools/rigs/firefox.ts';
+import { dataOf } from '../../../app/services/syncstorage/support/firefox-data.ts';
+import { ALL_CAUSES, expectConvergence, startRecovery, syncInTurn, syncWithPause, trySync } from './recovery.ts';
+import { enabledEngines, expireToken, syncTabs, turnOff } from './sync-controls.ts';
+
+jest.setTimeout(300_000);
+
+/** A little more than the time after which an idle holder loses the lease. */
+const LEASE_EXPIRY_MS = 62_000;
+const ALL_BUT_TABS = ['prefs', 'passwords', 'bookmarks', 'addons', 'history'];
+
+/** Firefox deletes each collection just before it uploads to it. */
+const POINTS = [
+  { point: 'before the keys', request: 'PUT crypto/keys', declined: [] },
+  { point: 'before the passwords, with add-ons off', request: 'DELETE passwords', declined: ['addons'] },
+  { point: 'after the passwords', request: 'DELETE tabs', declined: [] },
+  { point: 'after the bookmarks', request: 'DELETE history', declined: [] },
+];
+
+(hasFirefox() ? describe : describe.skip)('both profiles keep all data and data types', () => {
+  describe.each(ALL_CAUSES)('after %s', (cause) => {
+    test.each(POINTS)('if the second starts $point', async ({ request, declined }) => {
+      await using cleanup = new AsyncDisposableStack();
+      const recovery = await startRecovery(cleanup, cause, declined);
+      await syncWithPause(recovery.first, request, () => trySync(recovery.second));
+      await expectConvergence(recovery);
+    });
+
+    test('if both start at once', async () => {
+      await using cleanup = new AsyncDisposableStack();
+      const recovery = await startRecovery(cleanup, cause);
+      await Promise.all([trySync(recovery.first), trySync(recovery.second)]);
+      await expectConvergence(recovery);
+    });
+  });
+
+  test.each(['a deletion', 'nodes reset'] as const)('if Firefox View syncs first after %s', async (cause) => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, cause);
+    // After a reset, the first attempt only learns the new uid.
+    for (let count = 0; count < 3; count += 1) await recovery.first.run(syncTabs);
+    await expectConvergence(recovery);
+  });
+
+  test.each([
+    { request: 'PUT crypto/keys', token: 'its' },
+    { request: 'DELETE passwords', token: 'its' },
+    { request: 'POST clients', token: 'a renewed' },
+    { request: 'GET crypto/keys', token: 'a renewed' },
+  ])('if the first stalls at $request, and returns after a takeover with $token token', async ({ request, token }) => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, 'a deletion');
+    const { first, second } = recovery;
+    await syncWithPause(first, request, async () => {
+      await wait(LEASE_EXPIRY_MS);
+      await trySync(second);
+      if (token === 'a renewed') await first.run(expireToken);
+    });
+    await expectConvergence(recovery);
+  });
+
+  test('a data type can be turned off after a takeover, with a renewed token', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, 'a deletion');
+    const { first, second, engines } = recovery;
+    await first.run(syncTabs);
+    await wait(LEASE_EXPIRY_MS);
+    for (let count = 0; count < 2; count += 1) await trySync(second);
+    await second.run(expireToken);
+    await second.run(turnOff, ['prefs']);
+    for (let count = 0; count < 2; count += 1) await trySync(second);
+    await expectConvergence({ first, second, engines: engines.filter((name) => name !== 'prefs') });
+  });
+
+  test('a user who syncs only tabs gets them', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, 'a deletion', ALL_BUT_TABS);
+    const { first, second } = recovery;
+    const url = new URL('/__version__', await first.storageUrl()).href;
+    await (await first.browser.newPage()).goto(url);
+    await syncInTurn(recovery);
+    expect(await dataOf(second).tabsElsewhere()).toContain(url);
+    for (const firefox of [first, second]) expect(await firefox.run(enabledEngines)).toEqual(['tabs']);
+  });
+
+  test('Firefox syncs its engines in the order by which the server recognizes an interrupted sync', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const { engines } = await startRecovery(cleanup, 'a first sign-in');
+    expect(engines.slice(0, 7)).toEqual(['prefs', 'passwords', 'tabs', 'bookmarks', 'addons', 'forms', 'history']);
+  });
+});
