@@ -55,7 +55,7 @@ export async function runBox(options: RunOptions): Promise<void> {
 async function startBox({ release, parameters, environment, startedAt, startedBy }: RunOptions): Promise<void> {
   const request = { parameters, environment };
   const config = loadBoxConfig(request, startedBy);
-  const preparation = await prepareStart(config);
+  const preparation = await prepareStart(config, startedBy);
   const { effectiveConfig, certificate, ports, isStoragePortTaken, replacedPorts, storageHistory } = preparation;
 
   const output = await openOutput(config.BOX_DATA_FOLDER);

@@ -59,13 +59,13 @@ export interface Preparation {
   readonly chownNewFiles: () => void;
 }
 
-export async function prepareStart(config: BoxConfig): Promise<Preparation> {
+export async function prepareStart(config: BoxConfig, startedBy: string): Promise<Preparation> {
   const { BOX_DATA_FOLDER: folder, BOX_SMTP_LOGIN_FILE: loginFile } = config;
   // Fail early on a bad login file. Otherwise the dbwriter would crash in a loop.
   if (loginFile !== undefined) await readJsonSecret(`file:${loginFile}`, smtpLogin);
   if (hasSeparateProcesses(config)) checkTemporaryFolder();
 
-  const data = await openDataFolder(folder);
+  const data = await openDataFolder(folder, startedBy);
   // Under sudo, the services create their databases and logs as root. Give those files to the owner of the data folder,
   // so that a later start without sudo can use them.
   const chownNewFiles = trackNewFiles(folder);
@@ -76,8 +76,15 @@ export async function prepareStart(config: BoxConfig): Promise<Preparation> {
   const store = storeKindOf(config);
   // The database of Sync records belongs to the built-in storage service, which an external node replaces.
   const needsRecords = config.BOX_STORAGE_NODE === undefined;
-  const dataWarnings = await checkData(data, { store, keyring, needsRecords });
-  await checkSchemas(data, { store, needsRecords });
+  const dataWarnings = [...data.copyWarnings];
+  try {
+    dataWarnings.push(...(await checkData(data, { store, keyring, needsRecords })));
+    await checkSchemas(data, { store, needsRecords });
+  } catch (error) {
+    // The log is not open yet, and a rescued copy may be the best repair.
+    for (const warning of data.copyWarnings) process.stderr.write(`${warning}\n`);
+    throw error;
+  }
 
   const listenHost = listenHostOf(config);
   const certificate =

@@ -9,6 +9,7 @@ import { describeFileError } from '../platform/file-errors.ts';
 import type { Log } from '../platform/log.ts';
 import { DatabaseUnwritable } from './sqlite-errors.ts';
 import { checkpoint, clearPath, type Rescue, saveCopy } from './sqlite-rescue.ts';
+import { describePendingCopy, findPendingCopy } from './sqlite-rescued-copies.ts';
 
 /** An idle service must notice too, because a crash would lose the commits in a deleted log. */
 const CHECK_EVERY_MS = 1000;
@@ -52,6 +53,8 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
   // The database is compared last, so that a folder that is swapped meanwhile does not look like a lost log.
   const openFiles = [`${location}-wal`, `${location}-shm`, file].flatMap(identify);
   const findLost = () => openFiles.filter(isLost).map(({ path }) => path);
+  // A service that restarts inside a running box opens the replacement, and must not write to it either.
+  const earlierCopy = readOnly ? undefined : findPendingCopy(file);
   let problem: DatabaseUnwritable | undefined;
   /** One copy is enough, because the connection is read-only from then on. */
   let copy: Rescue | undefined;
@@ -65,20 +68,27 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
     if (copy?.path !== undefined) rmSync(copy.path, { force: true });
     copy = undefined;
   };
+  const abandonDatabase = () => {
+    const advice = copyOnce();
+    // The next start would apply the open log to the replacement, and corrupt it. Without a copy the log must stay,
+    // because the replacement may be a copy of this very database, which needs it.
+    if (copy?.isSafe === true) checkpoint(database);
+    return advice;
+  };
   /** Saves what can be saved. @returns what the operator must do */
   const rescue = (lost: readonly string[]) => {
     if (readOnly) return "Follow the dbwriter's advice in this log, or restart the server if there is none";
-    // A checkpoint would empty a log that the database's replacement needs.
-    if (lost.includes(file)) return copyOnce();
+    if (lost.includes(file)) return abandonDatabase();
     if (!checkpoint(database))
       return `The latest writes are not yet saved in ${file}, because of another program or a disk error. ${copyOnce()}`;
-    if (findLost().includes(file)) return copyOnce();
+    if (findLost().includes(file)) return abandonDatabase();
     for (const path of lost) clearPath(path);
     discardCopy();
     return `All earlier writes are saved in ${file}: restart the server`;
   };
   const inspect = () => {
     try {
+      if (earlierCopy !== undefined) return describePendingCopy(file, earlierCopy);
       const lost = findLost();
       if (lost.length > 0) return `${lost.join(', ')}: deleted or replaced while in use. ${rescue(lost)}`;
       discardCopy();
@@ -108,9 +118,11 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
     },
     problem: () => problem,
     close: () => {
-      const isCopySaved = copy?.path !== undefined && existsSync(copy.path);
-      if (!isCopySaved) copy = undefined;
-      if (database.isOpen) compare();
+      const isCopySaved = copy?.isSafe === true && copy.path !== undefined && existsSync(copy.path);
+      if (database.isOpen) {
+        if (!isCopySaved) discardCopy();
+        compare();
+      }
       closeDatabase();
     },
   };

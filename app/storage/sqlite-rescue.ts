@@ -1,17 +1,21 @@
 /** Saves the data of a connection whose files were deleted or replaced, and tells the operator how to go on. */
 
-import { existsSync, realpathSync, renameSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { renameSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
+import { flushToDiskSync } from '../platform/atomic-file.ts';
 import { describeFileError } from '../platform/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../platform/file-owner.ts';
+import { INCOMPLETE_SUFFIX, newCopyPath } from './sqlite-rescued-copies.ts';
 
 /** A copy must leave room for the writes of the other database. */
 const SPARE_BYTES = 16_777_216;
 
 export interface Rescue {
-  /** The copy, unless it could not be saved. */
-  readonly path?: string;
+  /** The copy, or the empty file that records a failed attempt for backups and the next start. */
+  readonly path?: string | undefined;
+  /** Whether all users' data is safe without the open files. */
+  readonly isSafe: boolean;
   readonly advice: string;
 }
 
@@ -20,22 +24,41 @@ export interface Rescue {
  * Blocks the event loop meanwhile, and leaves the connection read-only.
  */
 export function saveCopy(database: DatabaseSync, file: string): Rescue {
+  let partial: string | undefined;
   try {
-    // SQLite keeps the log beside the target of a symbolic link.
-    const target = existsSync(file) ? realpathSync(file) : join(realpathSync(dirname(file)), basename(file));
-    // The name is unique, because the copy of an earlier run may be the only one with its data.
-    const path = `${target}.rescued-${Date.now()}`;
-    checkRoom(database, dirname(target));
-    vacuumInto(database, path);
+    // A server that started before its disk was mounted is empty, and must not put a copy beside the real data.
+    if (!hasUsers(database))
+      return { isSafe: true, advice: 'The open database has no users, so no copy is saved: restart the server' };
+    const path = newCopyPath(file);
+    partial = createEmptyFile(path + INCOMPLETE_SUFFIX);
+    checkRoom(database, dirname(path));
+    vacuumInto(database, partial);
+    renameSync(partial, path);
+    flushToDiskSync(dirname(path));
     return {
       path,
-      advice: `A complete copy is saved. Stop the server, rename ${path} to ${target}, delete ${target}-wal and ${target}-shm, and only then restart the server`,
+      isSafe: true,
+      advice: `A complete copy is saved as ${path}. Let any program that copies files finish, and then restart the server, which prints how to restore that copy or set it aside`,
     };
   } catch (error) {
     return {
+      path: partial,
+      isSafe: false,
       advice: `No copy could be saved in ${dirname(file)}: ${describeFileError(error, file)}. Fix that, then stop the server, which tries again. If that fails too, run \`picl-idp restore BACKUP\``,
     };
   }
+}
+
+/** Both databases have `users`. Deleted accounts count too, because an older database would bring them back. */
+function hasUsers(database: DatabaseSync): boolean {
+  const tables = database.prepare("SELECT name FROM sqlite_schema WHERE name IN ('accounts', 'users')").all();
+  return tables.some(({ name }) => database.prepare(`SELECT 1 FROM ${name} LIMIT 1`).get() !== undefined);
+}
+
+function createEmptyFile(path: string): string {
+  writeFileSync(path, '', { flag: 'wx', mode: 0o600 });
+  chownFromRoot(path, ownerOfFolder(dirname(path)));
+  return path;
 }
 
 function checkRoom(database: DatabaseSync, folder: string): void {
@@ -48,16 +71,15 @@ function checkRoom(database: DatabaseSync, folder: string): void {
 }
 
 function vacuumInto(database: DatabaseSync, path: string): void {
-  const partial = `${path}.partial`;
-  writeFileSync(partial, '', { flag: 'wx', mode: 0o600 });
   try {
-    chownFromRoot(partial, ownerOfFolder(dirname(path)));
     database.exec('PRAGMA query_only = false');
-    database.prepare('VACUUM INTO ?').run(partial);
-    renameSync(partial, path);
+    database.prepare('VACUUM INTO ?').run(path);
+    flushToDiskSync(path);
+  } catch (error) {
+    truncateSync(path);
+    throw error;
   } finally {
     database.exec('PRAGMA query_only = true');
-    rmSync(partial, { force: true });
   }
 }
 

@@ -19,6 +19,7 @@ import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
 import { OPERATORS_FILE, type OperatorsFile } from './operators-file.ts';
 import { completeRestore, OLD_NODE_SECRETS_MARKER } from './replacing.ts';
+import { adviseOnCopies } from './rescued-copies.ts';
 
 /** Exists if the folder's accounts are in MySQL, and says how to connect. */
 export const MYSQL_STORE_FILE = 'mysql/store.json';
@@ -51,20 +52,26 @@ export class DataFolderInvalid extends DataFolderRefused {}
 export interface OpenedDataFolder extends DataFolder {
   /** Startup messages to log for the operator. */
   readonly notices: readonly string[];
+  /** About rescued copies that do not stop the start. */
+  readonly copyWarnings: readonly string[];
 }
 
 /**
  * Locks the folder and creates missing secrets. Existing files are never overwritten.
+ * @param startedBy the command that started the box, such as `npm start --`
  * @throws SecretUnavailable if a secret is unusable, or if it is missing and stored data depends on it
  * @throws DataFolderRefused, and file system errors
  */
-export async function openDataFolder(folder: string): Promise<OpenedDataFolder> {
+export async function openDataFolder(folder: string, startedBy?: string): Promise<OpenedDataFolder> {
   const secretsFolder = join(folder, 'secrets');
   await makePrivate(folder);
   const unlock = await lockFolder(folder);
   try {
     // Finish a restore that was interrupted by a crash.
     completeRestore(folder);
+    // This precedes the secrets, because a folder that has only rescued copies would get a new keyring.
+    const { refusal, warnings: copyWarnings } = adviseOnCopies(folder, startedBy);
+    if (refusal !== undefined) throw new DataFolderInvalid(refusal);
     await makePrivate(secretsFolder);
     const existingDataPath = DATA_PATHS.map((name) => join(folder, name)).find(containsData);
     const { references: secrets, created } = await openFolderSecrets(secretsFolder, existingDataPath);
@@ -82,6 +89,7 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
       cassandraFolder: join(folder, 'ring'),
       secrets,
       notices,
+      copyWarnings,
       unlock,
     };
   } catch (error) {

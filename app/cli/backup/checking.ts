@@ -44,15 +44,24 @@ export interface BackupSummary {
  * Checks the integrity and schema of the accounts and records databases, without modifying them. @throws BackupRefused
  */
 export async function checkDatabases(copyFolder: string): Promise<void> {
-  if (!existsSync(join(copyFolder, USER_LIST_FILE))) {
-    checkDatabase(copyFolder, ACCOUNTS_FILE, ACCOUNT_TABLES);
-    refuseGaps(ACCOUNTS_FILE, await accountsGaps(immutableUri(join(copyFolder, ACCOUNTS_FILE))));
-    if (!(await hasKnownSchema(immutableUri(join(copyFolder, ACCOUNTS_FILE))))) throw newerSchemaError(ACCOUNTS_FILE);
-  }
-  if (!existsSync(join(copyFolder, RECORDS_FILE))) return;
-  checkDatabase(copyFolder, RECORDS_FILE, RECORD_TABLES);
-  refuseGaps(RECORDS_FILE, recordsGaps(immutableUri(join(copyFolder, RECORDS_FILE)), MIGRATIONS));
-  using records = new DatabaseSync(immutableUri(join(copyFolder, RECORDS_FILE)), { readOnly: true });
+  if (!existsSync(join(copyFolder, USER_LIST_FILE))) await checkAccountsDatabase(join(copyFolder, ACCOUNTS_FILE));
+  if (existsSync(join(copyFolder, RECORDS_FILE))) checkRecordsDatabase(join(copyFolder, RECORDS_FILE));
+}
+
+/** Ignores the file's write-ahead log. @throws BackupRefused */
+export async function checkAccountsDatabase(path: string): Promise<void> {
+  const file = immutableUri(path);
+  checkDatabase(file, ACCOUNTS_FILE, ACCOUNT_TABLES);
+  refuseGaps(ACCOUNTS_FILE, await accountsGaps(file));
+  if (!(await hasKnownSchema(file))) throw newerSchemaError(ACCOUNTS_FILE);
+}
+
+/** Ignores the file's write-ahead log. @throws BackupRefused */
+export function checkRecordsDatabase(path: string): void {
+  const file = immutableUri(path);
+  checkDatabase(file, RECORDS_FILE, RECORD_TABLES);
+  refuseGaps(RECORDS_FILE, recordsGaps(file, MIGRATIONS));
+  using records = new DatabaseSync(file, { readOnly: true });
   using latestSchemaDatabase = openRecords(':memory:');
   if (schemaVersionOf(records) > schemaVersionOf(latestSchemaDatabase)) throw newerSchemaError(RECORDS_FILE);
 }
@@ -131,8 +140,7 @@ export function operatorNotes(summary: BackupSummary): string[] {
   return notes;
 }
 
-function checkDatabase(copyFolder: string, name: string, tables: readonly string[]): void {
-  const file = immutableUri(join(copyFolder, name));
+function checkDatabase(file: string, name: string, tables: readonly string[]): void {
   const corruption = findCorruption(file);
   if (corruption !== undefined) throw new BackupRefused(`${name} is damaged: SQLite reports ${corruption}`);
   if (!hasTablesAndNoViews(file, tables))

@@ -32,9 +32,12 @@ export function backupCommand(): Command {
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
-      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed.',
+      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. A rescued copy of a database is installed unchanged.',
     )
-    .argument('<file>', 'backup file or s3://BUCKET/KEY; a folder for its newest complete backup; - for standard input')
+    .argument(
+      '<file>',
+      'backup file or s3://BUCKET/KEY; a folder for its newest complete backup; - for standard input; a rescued copy',
+    )
     .option('--data <folder>', 'data folder of the box; created if missing', defaultDataFolder())
     .option(
       '--mysql <file>',
@@ -43,13 +46,20 @@ export function restoreCommand(): Command {
     .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
     .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
     .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
+    .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
     .option(
       '--yes',
       "ask nothing: replace another server's users, and keep newer saved passwords only with --keep-passwords",
     )
     .addOption(jsonOption())
-    .action(async (file: string, options) => {
-      const { restore } = await import('./restoring.ts');
-      await restore(file, options, console);
+    .action(async (file: string, options, command: Command) => {
+      const { isDatabaseCopy, restoreCopy } = await import('./restoring-copy.ts');
+      if (isDatabaseCopy(file)) {
+        if ((options.mysql ?? options.keepAccounts ?? options.keepPasswords) !== undefined)
+          command.error('error: --mysql, --keep-accounts and --[no-]keep-passwords apply only to a backup');
+        await restoreCopy(file, options, console);
+      } else if (options.setAside === true)
+        command.error(`error: option '--set-aside' takes a rescued copy (DATABASE.rescued-TIME), got '${file}'`);
+      else await (await import('./restoring.ts')).restore(file, options, console);
     });
 }

@@ -61,6 +61,10 @@ export function formatReport({
         ]),
     ...warnings,
     ...describePasswords(savedPasswords),
-    ...replaced.map((path) => `The replaced files are in ${path}: delete it once the service works.`),
+    ...replaced.map(describeReplaced),
   ];
+}
+
+export function describeReplaced(folder: string): string {
+  return `The replaced files are in ${folder}: the server does not use them, and no backup includes them.`;
 }

@@ -26,6 +26,7 @@ import {
 } from '../../box/data-folder/layout.ts';
 import { findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
 import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
+import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { askYesNo } from '../ask.ts';
@@ -73,6 +74,7 @@ export async function restore(path: string, options: RestoreOptions, output: Out
   const folder = resolve(options.data);
   const isFolder = path !== PIPE && !isS3Url(path) && statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
   const context = { ...options, folder, isFolder, output };
+  if (!usesMysql(folder)) refuseOtherStore(folder);
   // Open a named archive first, so that a mistyped name creates no data folder.
   let source = isFolder ? undefined : await openSource(path);
   const restored = await withLockedFolder(folder, async () => {
@@ -92,7 +94,7 @@ export async function restore(path: string, options: RestoreOptions, output: Out
   else for (const line of formatReport(restored)) output.log(line);
 }
 
-async function withLockedFolder<Value>(folder: string, step: () => Promise<Value>): Promise<Value> {
+export async function withLockedFolder<Value>(folder: string, step: () => Promise<Value>): Promise<Value> {
   refuseMissingVolumes(folder);
   makeFolder(folder, findServiceOwner(folder));
   const unlock = lockFolder(folder);
@@ -172,6 +174,9 @@ async function install({ file, staging, manifest }: Unpacked, context: RestoreCo
   // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
   await checkSpaceForMounted(folder, staging);
   const replaced = replaceData(folder, staging);
+  // A rescued copy is usually newer than any backup, so it stays pending.
+  const { refusal } = adviseOnCopies(folder);
+  if (refusal !== undefined) warnings.push(refusal);
   const { savedPasswords } = passwords;
   const hasLocalAccounts = isOfLocalAccounts(manifest);
   return { folder, ...backup, ...prepared, savedPasswords, warnings, replaced, hasLocalAccounts };
@@ -207,7 +212,6 @@ function refuseMissingVolumes(folder: string): void {
 /** Locks the folder and the accounts database. @throws Error if a box or a dbwriter is using them */
 function lockFolder(folder: string): () => void {
   const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
-  if (!usesMysql(folder)) refuseOtherStore(folder, notice);
   const owner = findServiceOwner(folder);
   const unlocks: (() => void)[] = [];
   const unlock = () => {
@@ -227,8 +231,8 @@ function lockFolder(folder: string): () => void {
   return unlock;
 }
 
-/** @param notice why the folder's SQLite database is closed, if it is */
-function refuseOtherStore(folder: string, notice: string | undefined): void {
+function refuseOtherStore(folder: string): void {
+  const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
   const advice = 'A restore needs the accounts in SQLite or MySQL; `picl-idp store move` moves them';
   if (notice !== undefined) throw new Error(`${notice.trim()}\n${advice}`);
   if (existsSync(join(folder, 'ring/data')) && !existsSync(join(folder, ACCOUNTS_FILE)))
@@ -241,7 +245,7 @@ function refuseOtherStore(folder: string, notice: string | undefined): void {
  * Checks that there is space to keep the old version of each database that is a mount point. Such a file cannot be
  * renamed, so the restore has to copy it aside.
  */
-async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
+export async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
   const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));
   const mounted = replaced.filter((file) => replacementMethod(file) === 'overwrite');
   await checkFreeSpace(

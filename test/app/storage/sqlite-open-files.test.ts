@@ -77,7 +77,8 @@ function replaceByCopy(path: string): void {
 }
 
 function findRescuedCopies(): readonly string[] {
-  return readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((name) => name.includes('.rescued'));
+  const names = readdirSync(root, { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => name.includes('.rescued') && !name.startsWith('link/'));
 }
 
 describe.each([
@@ -97,13 +98,14 @@ describe.each([
     service = { ...service, close: async () => undefined };
   }
 
-  /** Follows the log's advice, and adds one row. */
+  /** Puts the copy that the log names in place, and adds one row. */
   async function restartFromRescuedCopy(): Promise<void> {
     await stop();
-    const [, copy = '', target = '', ...stale] = /rename (\S+) to (\S+), delete (\S+) and (\S+),/.exec(logged) ?? [];
+    const [, copy = ''] = [...logged.matchAll(/A complete copy is saved as (\S+)\. /g)].at(-1) ?? [];
     expect(statSync(copy).mode & 0o777).toBe(0o600);
-    renameSync(copy, target);
-    for (const path of stale) rmSync(path, { force: true });
+    renameSync(copy, file);
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
+    expect(findRescuedCopies()).toEqual([]);
     service = open();
     await eventually(service.ping);
     expect(await service.write(9)).toBe(true);
@@ -119,7 +121,6 @@ describe.each([
   }
 
   test.each([
-    ['the database is replaced', replaceByCopy, ['']],
     ['the log is replaced', replaceByCopy, ['-wal']],
     ['the index is replaced', replaceByCopy, ['-shm']],
     ['all files are replaced', replaceByCopy, ['', '-wal', '-shm']],
@@ -133,6 +134,48 @@ describe.each([
     expect(logged).toMatch(/test\.sqlite.*restart the server/);
     // The write that revealed the damage may be stored.
     expect([1, 2]).toContain(await countAfterCrash());
+  });
+
+  test('acknowledge no write once the database is replaced, and keep earlier ones in the copy', async () => {
+    replaceByCopy(file);
+    expect([await service.write(2), await service.write(3)]).toEqual([false, false]);
+    await expect(service.ping()).rejects.toThrow('deleted or replaced');
+    await restartFromRescuedCopy();
+    // The write that revealed the damage may be stored.
+    expect([2, 3]).toContain(await countAfterCrash());
+  });
+
+  test('leave no log that a crash would apply to their replacement', async () => {
+    {
+      using other = new DatabaseSync(`${file}.other`);
+      other.exec(`PRAGMA journal_mode = WAL; CREATE TABLE ${table} (id); INSERT INTO ${table} VALUES (1), (2), (3)`);
+    }
+    renameSync(`${file}.other`, file);
+    await until('the copy', () => logged.includes('A complete copy is saved'));
+    expect(await countAfterCrash()).toBe(3);
+  });
+
+  test('accept no write after a restart of their service while a copy is pending', async () => {
+    for (const suffix of ['', '-wal', '-shm']) replaceByCopy(file + suffix);
+    await stop();
+    service = open();
+    await expect(service.ping()).rejects.toThrow();
+    expect(await service.write(2)).toBe(false);
+    await until('the reason', () => logged.includes('may have newer data'));
+    expect(findRescuedCopies()).toHaveLength(1);
+  });
+
+  test('leave an empty file if no copy can be saved, and replace it with a copy when they stop', async () => {
+    const { prepare } = DatabaseSync.prototype;
+    const spy = jest.spyOn(DatabaseSync.prototype, 'prepare').mockImplementation(function (this: DatabaseSync, sql) {
+      if (sql.startsWith('VACUUM')) throw new Error('database or disk is full');
+      return prepare.call(this, sql);
+    });
+    replaceByCopy(file);
+    await until('the failure', () => logged.includes('No copy could be saved')).finally(() => spy.mockRestore());
+    expect(findRescuedCopies()).toEqual([expect.stringMatching(/\.partial$/)]);
+    await restartFromRescuedCopy();
+    expect(await countAfterCrash()).toBe(2);
   });
 
   test('are saved without a request if an older log replaces theirs', async () => {

@@ -274,7 +274,12 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
       });
       await untilFixIsNamed(started);
       if (isTemporary) await server.endInterference();
-      else await started.stop('SIGKILL').then(startUntilReady);
+      else {
+        await started.stop('SIGKILL');
+        for (const name of readdirSync(server.folder).filter((name) => name.includes('.rescued-')))
+          server.command('restore', join(server.folderInside, name));
+        await startUntilReady();
+      }
       await expectHealthySync();
       expect(await writers[database](token)).toBe(true);
     });

@@ -85,6 +85,8 @@ export async function prepareServer(parameters: readonly string[]) {
     storageUrl: `http://127.0.0.1:${ports['storage-port']}`,
     /** The data folder, as the test can reach it. */
     folder: `/proc/${holder.pid}/root${disk}/data`,
+    /** The same folder, as the server and its commands see it. */
+    folderInside: join(disk, 'data'),
     /** A folder outside the small disk. */
     temporary,
     setClock,

@@ -1,0 +1,82 @@
+/** Reads the users and the last write of a SQLite database, without changing any of its files. */
+
+import { chmodSync, constants, copyFileSync, existsSync, rmSync, statSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { BackupRefused } from '../../box/archive/manifest.ts';
+import { ACCOUNTS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
+import { findLostLog } from '../../storage/sqlite-damage.ts';
+import { checkAccountsDatabase, checkRecordsDatabase } from './checking.ts';
+import { checkpointDatabase, immutableUri } from './databases.ts';
+
+/** With external accounts, the database has only Sync users. A generation is the time of a password change. */
+const ACCOUNTS_SUMMARY = `SELECT
+  ifnull(
+    nullif((SELECT count(*) FROM accounts WHERE deadAt IS NULL), 0),
+    (SELECT count(DISTINCT email) FROM users WHERE nodeid <> 0)) AS users,
+  (SELECT max(at) FROM (
+    SELECT max(max(createdAt, generation, ifnull(lockedAt, 0), ifnull(deadAt, 0))) AS at FROM accounts
+    UNION ALL SELECT max(max(lastAccessAt, ifnull(deadAt, 0))) FROM sessions
+    UNION ALL SELECT max(at) FROM events
+    UNION ALL SELECT max(created_at) FROM users)) AS writtenAt`;
+/** Sync timestamps are hundredths of a second. */
+const RECORDS_SUMMARY = `SELECT
+  (SELECT count(DISTINCT uid) FROM collections) AS users, (SELECT max(modified) * 10 FROM users) AS writtenAt`;
+
+export interface DatabaseSummary {
+  readonly file: string;
+  /** Null if the database is unusable. */
+  readonly users: number | null;
+  /** The latest time in the users' data. The file's own time would only show when it was copied. */
+  readonly lastWriteAt: string | null;
+  /** Why a server could not use the database. */
+  readonly problem: string | null;
+}
+
+interface InspectOptions {
+  /** Which of the data folder's databases the file should be. */
+  readonly name: string;
+  /** A free path for a temporary copy. */
+  readonly scratch: string;
+}
+
+export async function inspectDatabase(file: string, { name, scratch }: InspectOptions): Promise<DatabaseSummary> {
+  const unusable = (problem: string) => ({ file, users: null, lastWriteAt: null, problem });
+  if (!existsSync(file)) return unusable('it is missing');
+  if ((await findLostLog(file)) !== undefined) return unusable('its write-ahead log is missing or damaged');
+  // SQLite reads a log only if it may write the log's index, so such a database is read from a copy.
+  const needsCopy = hasLog(file);
+  try {
+    if (needsCopy) await copyDatabase(file, scratch);
+    const readable = needsCopy ? scratch : file;
+    if (name === ACCOUNTS_FILE) await checkAccountsDatabase(readable);
+    else checkRecordsDatabase(readable);
+    using database = new DatabaseSync(immutableUri(readable), { readOnly: true });
+    const { users, writtenAt } =
+      database.prepare(name === ACCOUNTS_FILE ? ACCOUNTS_SUMMARY : RECORDS_SUMMARY).get() ?? {};
+    return {
+      file,
+      users: Number(users),
+      lastWriteAt: writtenAt ? new Date(Number(writtenAt)).toJSON() : null,
+      problem: null,
+    };
+  } catch (error) {
+    if (error instanceof BackupRefused) return unusable(error.message);
+    throw error;
+  } finally {
+    for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(scratch + suffix, { force: true });
+  }
+}
+
+/** Copies a database that no process has open, and merges its write-ahead log into the copy. */
+export async function copyDatabase(file: string, target: string): Promise<void> {
+  const suffixes = hasLog(file) ? ['', '-wal'] : [''];
+  for (const suffix of suffixes) {
+    copyFileSync(realPathOf(file) + suffix, target + suffix, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+    chmodSync(target + suffix, 0o600);
+  }
+  if (suffixes.length > 1) await checkpointDatabase(target);
+}
+
+function hasLog(file: string): boolean {
+  return (statSync(`${realPathOf(file)}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
+}

@@ -1,0 +1,180 @@
+/**
+ * Implements `picl-idp restore` for a single database: a rescued copy, or one that an earlier restore has replaced.
+ * Unlike a backup, such a file is installed unchanged, because clients have seen nothing newer.
+ */
+
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
+import { ACCOUNTS_FILE, DATABASES, realPathOf } from '../../box/data-folder/layout.ts';
+import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
+import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
+import { flushToDiskSync } from '../../platform/atomic-file.ts';
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
+import {
+  findRescuedCopies,
+  parseCopyPath,
+  type RescuedCopy,
+  setAsidePath,
+} from '../../storage/sqlite-rescued-copies.ts';
+import { askYesNo } from '../ask.ts';
+import type { Output } from '../options.ts';
+import { tableLines } from '../table-lines.ts';
+import { decryptAccounts } from './accounts.ts';
+import { immutableUri } from './databases.ts';
+import { withCleanup } from './files.ts';
+import { copyDatabase, type DatabaseSummary, inspectDatabase } from './inspecting.ts';
+import { readFolderKeyring } from './keyrings.ts';
+import { describeReplaced } from './restore-report.ts';
+import { checkSpaceForMounted, withLockedFolder } from './restoring.ts';
+import { KEYRING } from './secrets.ts';
+
+const REPLACED_FOLDER_PATTERN = /before-restore-\d+$/;
+
+interface CopyOptions {
+  readonly data: string;
+  readonly json: boolean;
+  readonly yes?: boolean | undefined;
+  readonly setAside?: boolean | undefined;
+}
+
+interface Choice {
+  readonly folder: string;
+  /** The database's name in the data folder. */
+  readonly name: string;
+  readonly copy: DatabaseSummary;
+  readonly present: DatabaseSummary;
+  /** Set if the copy is one that the start reports. */
+  readonly reported: RescuedCopy | undefined;
+}
+
+interface Outcome {
+  /** The copy's new path. */
+  readonly setAside: string | null;
+  /** The folder that holds the replaced files. */
+  readonly replaced: string | null;
+}
+
+export function isDatabaseCopy(path: string): boolean {
+  const isReplaced = DATABASES.includes(basename(path)) && REPLACED_FOLDER_PATTERN.test(dirname(resolve(path)));
+  return isReplaced || parseCopyPath(path) !== undefined;
+}
+
+/** Shows both sides, and then installs the copy or sets it aside. */
+export async function restoreCopy(path: string, options: CopyOptions, output: Output): Promise<void> {
+  process.umask(0o077);
+  const folder = resolve(options.data);
+  const file = resolve(path);
+  if (!existsSync(file)) throw new Error(`${file} does not exist: start the server, which names each rescued copy`);
+  if (!existsSync(folder)) throw new Error(`${folder} does not exist: specify the data folder with --data`);
+  const decide = async () => {
+    const staging = startStaging(folder);
+    const choice = await compare(file, { folder, staging });
+    if (options.json) output.error(formatSides(choice));
+    else output.log(formatSides(choice));
+    const confirm = async (question: string) => {
+      if (process.stdin.isTTY && options.yes !== true && !(await askYesNo(question)))
+        throw new Error('nothing was changed');
+    };
+    const outcome = options.setAside ? await setAside(choice, confirm) : await install(choice, staging, confirm);
+    return { ...choice, ...outcome };
+  };
+  const result = await withLockedFolder(folder, () => {
+    completeRestore(folder);
+    return withCleanup(() => discardStaging(folder), decide);
+  }).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
+  const { refusal } = adviseOnCopies(folder);
+  const warnings = refusal === undefined ? [] : [refusal];
+  const { reported: _, folder: data, name: database, ...fields } = result;
+  if (options.json) output.log(JSON.stringify({ data, database, ...fields, warnings }));
+  else for (const line of [...formatOutcome(result), ...warnings]) output.log(line);
+}
+
+async function compare(file: string, { folder, staging }: Record<'folder' | 'staging', string>): Promise<Choice> {
+  const databaseName = parseCopyPath(file)?.databaseName ?? basename(file);
+  const findCopy = (name: string) =>
+    findRescuedCopies(join(folder, name)).find(({ path }) => realPathOf(path) === realPathOf(file));
+  // The copy of a linked database is named after the link's target.
+  const name = DATABASES.find(findCopy) ?? DATABASES.find((known) => known === databaseName);
+  if (name === undefined)
+    throw new Error(`${file} is not a copy of ${DATABASES.join(' or ')} in ${folder}: check the name and --data`);
+  const options = { name, scratch: realPathOf(join(staging, name)) };
+  const incomplete = { file, users: null, lastWriteAt: null, problem: 'it was not written completely' };
+  const copy = parseCopyPath(file)?.isComplete === false ? incomplete : await inspectDatabase(file, options);
+  const present = await inspectDatabase(join(folder, name), options);
+  const found = findCopy(name);
+  return { folder, name, copy, present, reported: found?.state === 'set-aside' ? undefined : found };
+}
+
+type Confirm = (question: string) => Promise<void>;
+
+async function setAside({ folder, copy, reported }: Choice, confirm: Confirm): Promise<Outcome> {
+  if (reported === undefined)
+    throw new Error(`${copy.file} need not be set aside, because a server on ${folder} ignores it: check --data`);
+  const target = setAsidePath(reported);
+  if (existsSync(target)) throw new Error(`${target} exists and will not be overwritten: move it to another folder`);
+  await confirm('Set the copy aside, and keep the present database?');
+  renameSync(reported.path, target);
+  flushToDiskSync(dirname(target));
+  return { setAside: target, replaced: null };
+}
+
+async function install(choice: Choice, staging: string, confirm: Confirm): Promise<Outcome> {
+  const { folder, name, copy, reported } = choice;
+  const staged = realPathOf(join(staging, name));
+  const refusal = (reason: string) => new Error(`${copy.file} cannot be restored: ${reason}`);
+  if (copy.problem !== null)
+    throw refusal(`${copy.problem}. Restore a backup instead, or keep the present database with --set-aside`);
+  await checkFreeSpace(dirname(staged), statSync(copy.file).size);
+  await copyDatabase(copy.file, staged);
+  const obstacle = name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : undefined;
+  if (obstacle !== undefined) throw refusal(obstacle);
+  await confirm('Move the present database aside, and install the copy?');
+  await checkSpaceForMounted(folder, staging);
+  const [replaced = null] = replaceData(folder, staging);
+  // After a crash before this step, the copy is still reported, and either command is safe to repeat.
+  if (reported !== undefined) {
+    rmSync(reported.path);
+    flushToDiskSync(dirname(reported.path));
+  }
+  return { setAside: null, replaced };
+}
+
+/** @returns why the server could not use these accounts in this folder */
+async function findAccountsObstacle(folder: string, staged: string): Promise<string | undefined> {
+  const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
+  if (notice !== undefined) return notice.trim();
+  const keyring = await readFolderKeyring(folder);
+  if (keyring === undefined)
+    return `${join(folder, KEYRING)} is missing or damaged. Restore a backup first, which has that file, and then this copy`;
+  const { count, unopened } = decryptAccounts(immutableUri(staged), keyring);
+  if (count === 0 || unopened.size < count) return undefined;
+  return `${join(folder, KEYRING)} opens none of its accounts, so it is from another data folder. Keep the present database with --set-aside`;
+}
+
+function formatSides({ copy, present }: Choice): string {
+  const row = (side: string, { file, users, lastWriteAt, problem }: DatabaseSummary) => [
+    side,
+    String(users ?? '?'),
+    lastWriteAt ?? (problem === null ? 'none' : '?'),
+    problem === null ? file : `${file} (${problem})`,
+  ];
+  const rows = [row('copy', copy), row('present', present)];
+  return escapeForTerminal(tableLines(['side', 'users', 'last write', 'file'], rows).join('\n'));
+}
+
+function formatOutcome({ name, copy, present, setAside, replaced }: Choice & Outcome): readonly string[] {
+  if (setAside !== null) {
+    const undo = copy.problem === null ? ', which `picl-idp restore` still accepts' : '';
+    return [`${present.file} was left as it is. The copy is now ${setAside}${undo}.`];
+  }
+  const lines = [`${present.file} is now the copy, unchanged. No user has to sign in again.`];
+  if (replaced === null) return lines;
+  lines.push(describeReplaced(replaced));
+  if ((present.lastWriteAt ?? '') > (copy.lastWriteAt ?? ''))
+    lines.push(
+      `Warning: the replaced database has a later write than the copy. To go back, restore ${join(replaced, name)} before you start the server.`,
+    );
+  return lines;
+}
