@@ -51,8 +51,7 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
   // The first read opens the log and the index.
   database.exec('PRAGMA schema_version');
   // The database is compared last, so that a folder that is swapped meanwhile does not look like a lost log.
-  const openFiles = [`${location}-wal`, `${location}-shm`, file].flatMap(identify);
-  const findLost = () => openFiles.filter(isLost).map(({ path }) => path);
+  const findLost = trackFiles([`${location}-wal`, `${location}-shm`, file]);
   // A service that restarts inside a running box opens the replacement, and must not write to it either.
   const earlierCopy = readOnly ? undefined : findPendingCopy(file);
   let problem: DatabaseUnwritable | undefined;
@@ -126,6 +125,12 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
       closeDatabase();
     },
   };
+}
+
+/** Remembers which files have these paths now. @returns a function that lists those since deleted or replaced */
+export function trackFiles(paths: readonly string[]): () => readonly string[] {
+  const openFiles = paths.flatMap(identify);
+  return () => openFiles.filter(isLost).map(({ path }) => path);
 }
 
 /** @returns nothing for a missing file, because a database that is not in WAL mode has no log */

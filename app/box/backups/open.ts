@@ -3,7 +3,8 @@
 import { join } from 'node:path';
 import { ConfigError } from '../../platform/config.ts';
 import type { Log } from '../../platform/log.ts';
-import { realPathOf } from '../data-folder/layout.ts';
+import { trackFiles } from '../../storage/sqlite-open-files.ts';
+import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../data-folder/layout.ts';
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../options/config.ts';
 import { operatorCommand } from '../options/operator-command.ts';
 import { openBackupFolder } from './backup-folder.ts';
@@ -33,14 +34,24 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
   if (leadsInto(path, dataFolder))
     throw new ConfigError([`BOX_BACKUPS: ${path} leads into the data folder through a link; choose another folder`]);
   const { log } = output;
+  let findLost = (): readonly string[] => [];
+  // The command sees only a rescued copy, which a service saves up to a second late, and never without users.
+  const refuseLostDatabases = () => {
+    const lost = findLost();
+    if (lost.length > 0) throw new Error(`${lost.join(', ')}: deleted or replaced while in use; see the server's log`);
+  };
   const folder = await openBackupFolder({
     folder: path,
     dataFolder,
     retention: { days: config.BOX_BACKUP_DAYS ?? DEFAULT_DAYS, weeks: config.BOX_BACKUP_WEEKS ?? DEFAULT_WEEKS },
-    writeArchive: (request) => writeVerifiedArchive(join(release, 'picl-idp.js'), request),
+    writeArchive: async (request) => {
+      refuseLostDatabases();
+      await writeVerifiedArchive(join(release, 'picl-idp.js'), request);
+      refuseLostDatabases();
+    },
     log,
   });
-  return createScheduler({
+  const scheduler = createScheduler({
     folder,
     omissions: listOmissions(config),
     log,
@@ -48,6 +59,19 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
     now: Date.now,
     uptime: readUptime,
   });
+  const startSchedule = () => {
+    findLost = trackFiles(databasesInUse(config));
+    scheduler.startSchedule();
+  };
+  return { ...scheduler, startSchedule };
+}
+
+function databasesInUse(config: BoxConfig): readonly string[] {
+  const names = [
+    ...(storeKindOf(config) === 'sqlite' ? [ACCOUNTS_FILE] : []),
+    ...(config.BOX_STORAGE_NODE === undefined ? [RECORDS_FILE] : []),
+  ];
+  return names.map((name) => join(config.BOX_DATA_FOLDER, name));
 }
 
 function leadsInto(path: string, folder: string): boolean {

@@ -28,6 +28,7 @@ import { isRestoreInterrupted } from '../../box/data-folder/replacing.ts';
 import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
+import { describePendingCopy, findPendingCopy } from '../../storage/sqlite-rescued-copies.ts';
 import { type Output, progressLine } from '../options.ts';
 import { type CheckedCopy, checkCopy, failuresOf, operatorNotes } from './checking.ts';
 import { type CopiedFiles, copyData } from './copying.ts';
@@ -142,6 +143,7 @@ async function takeSnapshot(
   const { hasLocalAccounts, folderProblems } = await inspectSourceFolder(folder, summary);
   if (isRestoreInterrupted(folder) || readInodes().join() !== inodesBefore.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
+  refusePendingCopies(folder);
   // A restore assumes that a data folder that lists a backup's id is at least as new as that backup. Recording the id
   // after the copy guarantees this.
   await recordBackup(folder, id);
@@ -185,6 +187,7 @@ function checkTarget(target: string): void {
 async function checkSourceFolder(folder: string): Promise<void> {
   if (isRestoreInterrupted(folder))
     throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
+  refusePendingCopies(folder);
   for (const name of DATABASES) {
     refuseBrokenLink(join(folder, name));
     const lostLog = await findLostLog(join(folder, name));
@@ -212,6 +215,14 @@ async function checkSourceFolder(folder: string): Promise<void> {
   if (existsSync(join(folder, 'secrets')))
     throw new Error(`${join(folder, ACCOUNTS_FILE)} is missing: put it back first`);
   throw new Error(`no box has run on ${folder}: specify the data folder with --data`);
+}
+
+/** A backup of a database's replacement would become the newest one, and could lack acknowledged writes. */
+function refusePendingCopies(folder: string): void {
+  for (const file of DATABASES.map((name) => join(folder, name))) {
+    const copy = findPendingCopy(file);
+    if (copy !== undefined) throw new Error(`no backup was made, because ${describePendingCopy(file, copy)}`);
+  }
 }
 
 function isLocked(folder: string, name: string): boolean {
