@@ -15,7 +15,8 @@ import {
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
-import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
+import { LockHeld } from '../../storage/sql/dialect/sqlite.ts';
+import { keepLocked } from './file-lock.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
 import { OPERATORS_FILE, type OperatorsFile } from './operators-file.ts';
 import { completeRestore, OLD_NODE_SECRETS_MARKER } from './replacing.ts';
@@ -136,7 +137,7 @@ async function lockFolder(folder: string): Promise<() => void> {
   await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
   if (isPresent(lockFile)) await access(lockFile, constants.R_OK | constants.W_OK);
   try {
-    return lockForWriting(lockName);
+    return keepLocked(lockName);
   } catch (cause) {
     if (cause instanceof LockHeld)
       throw new DataFolderRefused(`another box is running on the data folder ${folder}`, { cause });

@@ -12,6 +12,7 @@ import { toStartFailure } from '../../../../app/box/start-errors.ts';
 import { encryptSecrets } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../../../app/services/dbwriter/keyring.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
+import { until } from '../../../support/until.ts';
 
 const KEYRING = 'secrets/sealing-keyring.json';
 const SIGNING = 'secrets/token-signing.json';
@@ -66,6 +67,15 @@ test('databases that are empty mounted files, or links to files yet to be create
   rmSync(at('secrets'), { recursive: true });
   writeFileSync(at('accounts.sqlite'), '');
   symlinkSync(at('on-a-large-disk.sqlite'), at('records.sqlite'));
+  expect(await start()).toEqual([`${folder} has no database yet: starting without any accounts`]);
+});
+
+test('a running box locks its folder again after the lock file is deleted, and releases that lock', async () => {
+  const { unlock } = await openDataFolder(folder);
+  rmSync(at('box.writer'));
+  await until('the new lock file', () => existsSync(at('box.writer')));
+  expect(await start()).toEqual({ exitCode: 75, message: `another box is running on the data folder ${folder}` });
+  unlock();
   expect(await start()).toEqual([`${folder} has no database yet: starting without any accounts`]);
 });
 
