@@ -44,7 +44,11 @@ export function recordsGaps(file: string, migrations: readonly string[]): readon
 /** @throws DatabaseIncomplete */
 export function assertNoGaps(file: string, gaps: readonly string[]): void {
   if (gaps.length > 0)
-    throw new DatabaseIncomplete(file, gaps, 'Copy the whole file back, or run `picl-idp restore BACKUP`');
+    throw new DatabaseIncomplete(
+      file,
+      gaps,
+      'Run `picl-idp restore BACKUP`, or move the file to another folder and copy the whole one back',
+    );
 }
 
 export function openSnapshot(file: string): DatabaseSync {

@@ -17,7 +17,8 @@ const LOG_MAGIC = Buffer.of(0x37, 0x7f, 0x06);
 const LOG_INDEX = { words: 25, version: 0, committedFrames: 4, checkpointedFrames: 24 };
 const LOG_INDEX_VERSION = 3_007_000;
 
-export const DAMAGE_FIX = 'Stop the server, and copy the file back or run `picl-idp restore BACKUP`';
+export const DAMAGE_FIX =
+  'Stop the server, and run `picl-idp restore BACKUP`, or move its files to another folder and copy the database back';
 
 /**
  * Checks the headers of a database's files. SQLite would silently ignore a lost write-ahead log, and with it
@@ -36,7 +37,7 @@ export async function findLostLog(file: string): Promise<string | undefined> {
   const index = `${path}-shm`;
   // Read the index first. SQLite flushes the log's header before the index counts any frame.
   if (!(await hasPendingFrames(index)) || (await startsWith(log, LOG_MAGIC))) return undefined;
-  return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server and delete ${index}`;
+  return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server, and move ${index} and any such log to another folder`;
 }
 
 /**

@@ -70,7 +70,8 @@ function findOrphanedClusters(environment: Environment, regions: readonly string
       const cluster = await readCluster(region, name);
       if (cluster === undefined || cluster.Status === 'deleting') return [];
       const detail = `${name} is in no template, but is billed and keeps the data of deleted accounts`;
-      const remedy = 'once its users have moved, delete its stacks, and then the cluster in the RDS console';
+      const remedy =
+        'once its users have moved, delete its stacks, and then the cluster in the RDS console, with a final snapshot';
       return { subject: subject(region), ...fault(detail, remedy) };
     },
   });

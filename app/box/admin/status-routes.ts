@@ -17,7 +17,8 @@ const SERVICE_FIX =
   'Read the error in the server’s log, and restart the server. If a database is damaged, restore a backup.';
 const FIXES: Readonly<Record<string, string>> = {
   disk: 'Free some space on the data folder’s disk, and check that it is mounted and writable.',
-  databases: 'Put the file back or correct its permissions. If it is lost, stop the server and restore a backup.',
+  databases:
+    'Correct the file’s permissions. If it is lost or damaged, read the server’s log first, which names any rescued copy. Without one, stop the server and restore a backup.',
   keyring: 'Put the original secrets/sealing-keyring.json back before you restart. Every backup has a copy.',
   secrets: 'Put the file back or correct its permissions before you restart. Every backup has a copy.',
   tokenserver: `With external accounts, check the allow list, the clock, and the route to the accounts service. ${SERVICE_FIX}`,

@@ -144,7 +144,7 @@ export function checkRecords(file: string): void {
   const evidence = [markerPath(file), `${file}-wal`].filter((path) => existsSync(path));
   if (evidence.length === 0) return;
   throw new DataFolderInvalid(
-    `${file} is ${emptyOrMissing(file)}: it held the users' Sync data. Copy it back, or run \`picl-idp restore BACKUP\`. To start with empty storage instead, delete ${evidence.join(' and ')}`,
+    `${file} is ${emptyOrMissing(file)}: it held the users' Sync data. Copy it back, or run \`picl-idp restore BACKUP\`. To start with empty storage instead, move ${evidence.join(' and ')} to another folder`,
   );
 }
 
@@ -190,7 +190,7 @@ async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promis
   if (existsSync(join(cassandraFolder, 'data'))) return checkCassandraSecrets(data);
   if (existsSync(canaryFile) || (existsSync(data.operatorsFile) && !hasContent(sqliteFile)))
     throw new DataFolderInvalid(
-      `${join(cassandraFolder, 'data')} is missing, but this folder has been in use. Copy it back, or start with an empty data folder`,
+      `${join(cassandraFolder, 'data')} is missing, but this folder has been in use. Copy it back, or keep this folder and start with a new one`,
     );
   return hasContent(sqliteFile) ? [`the accounts in ${sqliteFile} are not used with the store cassandra`] : [];
 }
@@ -201,7 +201,7 @@ function checkCassandraSecrets({ cassandraFolder, secretsFolder }: DataFolder): 
     .filter((path) => !existsSync(path));
   if (missing.length > 0)
     throw new DataFolderInvalid(
-      `${missing.join(', ')}: missing, but needed to log in to Cassandra in ${cassandraFolder}. Copy the files back, or start with an empty data folder`,
+      `${missing.join(', ')}: missing, but needed to log in to Cassandra in ${cassandraFolder}. Copy the files back, or keep this folder and start with a new one`,
     );
   const nodesCa = join(secretsFolder, 'ring-authority-nodes.json');
   return existsSync(nodesCa) ? [] : [`${nodesCa} was missing, and a new one is created`];

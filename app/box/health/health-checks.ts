@@ -9,6 +9,7 @@ import { describeFileError, isFileError } from '../../platform/file-errors.ts';
 import { findHungProcesses } from '../../platform/hung-processes.ts';
 import { missingKeyId, readKeyring } from '../../services/dbwriter/keyring.ts';
 import { findFileDamage } from '../../storage/sqlite-damage.ts';
+import { describePendingCopy, findPendingCopy } from '../../storage/sqlite-rescued-copies.ts';
 import { measureFreeSpace } from '../archive/disk.ts';
 import { checkAccess } from '../data-folder/data-checks.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
@@ -114,7 +115,10 @@ async function checkDatabases(files: readonly string[]): Promise<void> {
         : error;
     });
     const damage = await findFileDamage(file);
-    if (damage !== undefined) throw new Error(damage);
+    if (damage === undefined) continue;
+    // A rescued copy is newer than any backup.
+    const copy = findPendingCopy(file);
+    throw new Error(copy === undefined ? damage : describePendingCopy(file, copy));
   }
 }
 

@@ -59,7 +59,7 @@ function findDuplicateTokens(rows: Awaited<ReturnType<CqlSession['read']>>): rea
         return [
           {
             what: `the Cassandra nodes at ${existingOwner} and ${address} have the same tokens, so one of them owns no data`,
-            remedy: 'if the cluster has no accounts yet, delete its volumes and start it again, one node at a time',
+            remedy: 'if the cluster has no accounts yet, start it again on new volumes, one node at a time',
           },
         ];
       }

@@ -197,7 +197,7 @@ async function checkSourceFolder(folder: string): Promise<void> {
   const hadRecords = ['-wal', '.expected'].some((suffix) => existsSync(join(folder, RECORDS_FILE + suffix)));
   if (hadRecords && !existsSync(join(folder, RECORDS_FILE)))
     throw new Error(
-      `${join(folder, RECORDS_FILE)} is missing, so a backup would have no Sync data: put it back first, or delete ${RECORDS_FILE}* if it is no longer needed`,
+      `${join(folder, RECORDS_FILE)} is missing, so a backup would have no Sync data: put it back first, or see "Missing or damaged files" in docs/self-hosting/data-folder.md`,
     );
   if (usesMysql(folder)) return;
   const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));

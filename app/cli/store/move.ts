@@ -115,7 +115,9 @@ async function startMarker(found: MoveMarker | undefined, options: MoveOptions):
   if (await isEmpty(source)) throw new Error(`${source.name} has no accounts and no Sync users: check --from`);
   if (found === undefined) await assertEmpty(options);
   else if (!overwrite && !(await isEmpty(target)))
-    throw new Error(`${target.name} still has the data that was moved to ${found.peer}: pass --overwrite to erase it`);
+    throw new Error(
+      `${target.name} still has the data that was moved to ${found.peer}: use an empty target, or back this one up and pass --overwrite to erase it`,
+    );
   // Two stores that allocate uids on one node would give different users the same uid.
   else if (sync?.isKnownToSource === false && !overwriteSync)
     throw new Error(

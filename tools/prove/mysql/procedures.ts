@@ -18,8 +18,8 @@ replica does not catch up within 20 s, the old writer keeps its role.
 2. Run \`npx picl-idp region promote us-west-2 --servers servers.json\`. It shows the time of the last replicated write, and asks you to type the region's
    name (\`--yes\` skips that). It applies the relay log, raises the Sync uid counter, the message indexes and the epoch, and only then opens writes.
 3. When the old server is reachable again, run the same command to make it read-only.
-4. Let the old server rejoin. It has transactions that the new writer lacks, so replace its data with a copy of the new writer (\`CLONE INSTANCE\` or a backup).
-   Then run \`SET PERSIST super_read_only = ON\`, \`CHANGE REPLICATION SOURCE TO ... SOURCE_AUTO_POSITION = 1\` and \`START REPLICA\` on it.
+4. Let the old server rejoin. It has transactions that the new writer lacks, so dump it first. Then load a copy of the new writer (\`CLONE INSTANCE\` or a backup).
+   Finally, run \`SET PERSIST super_read_only = ON\`, \`CHANGE REPLICATION SOURCE TO ... SOURCE_AUTO_POSITION = 1\` and \`START REPLICA\` on it.
 5. Send clients back once the region's \`/__heartbeat__\` passes. Its services need no restart.
 
 A promotion loses the writes that had not replicated, and everything that the old region accepted afterwards. That includes sign-ups, password changes,
