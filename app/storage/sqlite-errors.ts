@@ -7,6 +7,8 @@ const SQLITE_BUSY = 5;
 const CORRUPTION_CODES = [11, 26];
 /** The file ends before a page that it should have. */
 const SQLITE_IOERR_SHORT_READ = 522;
+/** The file system cannot map the write-ahead log's index into memory. */
+const SQLITE_IOERR_SHMMAP = 5386;
 /** `SQLITE_READONLY`, `SQLITE_IOERR` and `SQLITE_FULL`. A quota or a file size limit causes the second. */
 const DISK_CODES = [8, 10, 13];
 /** The primary result code is the low byte of the extended one. */
@@ -22,10 +24,16 @@ export function explainWriteError(cause: unknown, file: string): unknown {
       cause,
     });
   if (isCorruptionError(cause) || !DISK_CODES.includes(extendedCodeOf(cause) & PRIMARY_CODE_MASK)) return cause;
-  return new DatabaseUnwritable(
-    `${file} cannot be written; check that its disk works and is not full or read-only, and that no quota or file size limit is reached`,
-    { cause },
-  );
+  const fix =
+    findMappingFix(cause) ??
+    'check that its disk works and is not full or read-only, and that no quota or file size limit is reached';
+  return new DatabaseUnwritable(`${file} cannot be written; ${fix}`, { cause });
+}
+
+/** SQLite's message for this error is only "disk I/O error". @returns undefined for any other error */
+export function findMappingFix(error: unknown): string | undefined {
+  if (extendedCodeOf(error) !== SQLITE_IOERR_SHMMAP) return undefined;
+  return 'its file system refuses shared memory maps (mmap), which SQLite needs. Use a folder directly on a disk, or mount mergerfs with cache.files=partial';
 }
 
 /** Returns the first of an error and its causes that SQLite has thrown. */

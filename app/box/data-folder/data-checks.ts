@@ -18,7 +18,7 @@ import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../services/syncstorage/sto
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { accountsGaps, assertNoGaps, recordsGaps } from '../../storage/sqlite-completeness.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
-import { isCorruptionError } from '../../storage/sqlite-errors.ts';
+import { findMappingFix, isCorruptionError } from '../../storage/sqlite-errors.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 
@@ -248,10 +248,8 @@ function query<Value>(file: string, read: (database: DatabaseSync) => Value, tab
     const { message } = cause as Error;
     if (isCorruptionError(cause))
       throw new DataFolderInvalid(`${file} is damaged (${message}). ${RESTORE_HINT}`, { cause });
-    throw new DataFolderRefused(
-      `${file} cannot be read (${message}); check that the disk of ${dirname(file)} works and is not full`,
-      { cause },
-    );
+    const fix = findMappingFix(cause) ?? `check that the disk of ${dirname(file)} works and is not full`;
+    throw new DataFolderRefused(`${file} cannot be read (${message}); ${fix}`, { cause });
   } finally {
     database?.close();
   }
