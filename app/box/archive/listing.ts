@@ -3,9 +3,9 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { explain } from '../../platform/explain.ts';
-import { ignoreMissing } from '../../platform/file-errors.ts';
-import { readManifest } from './archive.ts';
-import { BACKUPS_FILE, type BackupManifest } from './manifest.ts';
+import { describeFileError, ignoreMissing } from '../../platform/file-errors.ts';
+import { readEntry } from './archive.ts';
+import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, parseManifest } from './manifest.ts';
 
 /** Hidden entries belong to running backups and file transfers. */
 const ARCHIVE_NAME = /^[^.].*\.(tar\.gz|tgz)$/i;
@@ -17,12 +17,14 @@ export interface ListedArchive {
   readonly manifest: BackupManifest;
 }
 
-/** A file that is named like a backup, but has no readable manifest. */
+/** A file that may be a backup, but has no readable manifest. */
 export interface UnreadableArchive {
   readonly file: string;
-  /** From the name, as YYYY-MM-DD. A copied file may have lost its modification time. */
-  readonly date: string;
+  /** From the name, as YYYY-MM-DD, if it has one. A copied file may have lost its modification time. */
+  readonly date: string | undefined;
   readonly reason: string;
+  /** The system's error code. Undefined if the file was read, and its content is the problem. */
+  readonly code: string | undefined;
 }
 
 interface Listing {
@@ -41,11 +43,19 @@ export async function listArchives(folder: string): Promise<Listing> {
   const names = (await readdir(folder)).filter(isArchiveName);
   for (const name of names.sort()) {
     const file = join(folder, name);
+    let manifestText: string | undefined;
     try {
-      if ((await stat(file)).isFile()) archives.push({ file, manifest: await readManifest(file) });
+      if (!(await stat(file)).isFile()) continue;
+      manifestText = await readEntry(file, MANIFEST_FILE);
+      archives.push({ file, manifest: parseManifest(manifestText) });
     } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
       const date = BACKUP_NAME.exec(name)?.[1];
-      if (date !== undefined) unreadable.push({ file, date, reason: explain(error) });
+      const isRefused = error instanceof BackupRefused;
+      // Only a file that was read can be known to be unrelated. A loop of links leads to no file at all.
+      const isUnrelated = (isRefused && manifestText === undefined) || code === 'ELOOP';
+      if (isUnrelated && date === undefined) continue;
+      unreadable.push({ file, date, code, reason: isRefused ? explain(error) : describeFileError(error, file) });
     }
   }
   return { archives, unreadable };

@@ -22,6 +22,7 @@ interface ChoiceOptions {
   readonly inspect: Inspect;
   /** The id of the server that is in the data folder now. */
   readonly currentServerId: string | undefined;
+  readonly warn: (message: string) => void;
 }
 
 interface Choice extends ListedArchive, Inspection {}
@@ -35,7 +36,8 @@ interface OrderedArchive extends ListedArchive {
  * @returns the newest complete backup that has users
  * @throws Error that lists the choices, if there is no such backup, a worse one is newer, or several servers have one
  */
-export async function chooseArchive(folder: string, { inspect, currentServerId }: ChoiceOptions): Promise<string> {
+export async function chooseArchive(folder: string, options: ChoiceOptions): Promise<string> {
+  const { inspect, currentServerId, warn } = options;
   const { archives, unreadable } = await listArchives(folder);
   const ordered = await sortNewestFirst(archives);
   const choicesByServer: (readonly Choice[])[] = [];
@@ -46,7 +48,7 @@ export async function chooseArchive(folder: string, { inspect, currentServerId }
   const choices = choicesByServer.flat();
   const [newest] = choices;
   const newestDate = new Date(newest?.manifest.madeAt ?? 0).toISOString().slice(0, 10);
-  const newerUnreadable = unreadable.filter(({ date }) => date >= newestDate);
+  const newerUnreadable = unreadable.filter(({ date }) => date === undefined || date >= newestDate);
   const refusal = (reason: string) =>
     new Error(
       `nothing was restored, because ${reason}. Name one of these files instead:\n${formatChoices(choices, newerUnreadable)}`,
@@ -54,7 +56,7 @@ export async function chooseArchive(folder: string, { inspect, currentServerId }
   const hint =
     currentServerId === undefined ? '' : `; the one that is in the data folder now has the id ${currentServerId}`;
   if (choicesByServer.length > 1) throw refusal(`${folder} has backups of several servers${hint}`);
-  if (newerUnreadable.length > 0) throw refusal(`a recent backup in ${folder} cannot be read`);
+  if (newerUnreadable.length > 0) throw refusal(`a file in ${folder} that may be the newest backup cannot be read`);
   if (newest === undefined)
     throw new Error(
       archives.length === 0
@@ -62,6 +64,8 @@ export async function chooseArchive(folder: string, { inspect, currentServerId }
         : `no backup in ${folder} has any users: name a file to restore it anyway`,
     );
   if (newest.state !== 'complete') throw refusal(`the newest backup in ${folder} is ${newest.state}`);
+  for (const { file, code, reason } of unreadable)
+    if (code !== undefined) warn(escapeForTerminal(`Warning: skipped ${file}, whose name has an older date: ${reason}`));
   return newest.file;
 }
 

@@ -132,7 +132,8 @@ function withUnpacked<Value>(
 
 async function chooseFromFolder(backupFolder: string, context: RestoreContext): Promise<string> {
   const inspect = (file: string) => inspectArchive(file, context);
-  return chooseArchive(backupFolder, { inspect, currentServerId: await readServerId(context.folder) });
+  const warn = (message: string) => context.output.error(message);
+  return chooseArchive(backupFolder, { inspect, warn, currentServerId: await readServerId(context.folder) });
 }
 
 /** Makes the checks of `backup --verify`, but in the data folder, because a container's /tmp is memory. */

@@ -101,6 +101,26 @@ test.each([0, 100_000])('lists the choices if the newest backup is cut off after
   await expectRefusal(/^(?=.*good\.tar\.gz[^\n]* complete)(?=.*01-02\.tar\.gz[^\n]* unusable: it is damaged)/s);
 });
 
+test.each([
+  ['is from a newer release', { format: 99 }, 'a newer release created it in format 99'],
+  ['has a damaged manifest', { files: 7 }, 'its manifest is damaged'],
+])('lists the choices if a renamed backup %s', async (_case, changes, reason) => {
+  await backUp(box, 'before-the-move.tar.gz', changes);
+  await expectRefusal(new RegExp(`7a47ab03\\.tar\\.gz .* complete\\n.*before-the-move\\.tar\\.gz .*${reason}`));
+});
+
+test('lists the choices if a file of any name cannot be opened', async () => {
+  symlinkSync('/unmounted/backup.tgz', join(folder, 'before-the-move.tgz'));
+  await expectRefusal(/may be the newest backup.*7a47ab03\.tar\.gz .*before-the-move\.tgz.* target is missing/s);
+});
+
+test('only warns about a file that cannot be opened if its name has an older date', async () => {
+  symlinkSync('/unmounted/backup.tgz', join(folder, 'picl-idp-2020-01-01.tgz'));
+  const { stdout, stderr } = await restore();
+  expect(stdout).toContain(`Restoring ${join(folder, RELEASED)}`);
+  expect(stderr).toMatch(/^Warning: skipped .*2020-01-01\.tgz, .* target is missing/);
+});
+
 test('lists the newest backup of each server that has users, even if they share their secrets', async () => {
   await backUp(await otherServer('a'), 'a.tar.gz', { serverUrl: 'https://a.example/\u001b[2J' });
   await expectRefusal(/several servers(?=.*a\.example\/\\u001b)(?=.*7a47ab03\.tar\.gz +URL not recorded)/s);
