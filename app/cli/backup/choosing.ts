@@ -6,6 +6,7 @@ import { BACKUPS_FILE, BackupRefused } from '../../box/archive/manifest.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import { tableLines } from '../table-lines.ts';
 import { describeServer } from './restore-report.ts';
+import { containerAdvice, explainUnreadable } from './streams.ts';
 
 export interface Inspection {
   /** Undefined if it is unknown. */
@@ -38,7 +39,9 @@ interface OrderedArchive extends ListedArchive {
  */
 export async function chooseArchive(folder: string, options: ChoiceOptions): Promise<string> {
   const { inspect, currentServerId, warn } = options;
-  const { archives, unreadable } = await listArchives(folder);
+  const { archives, unreadable } = await listArchives(folder).catch((error: unknown) => {
+    throw explainUnreadable(error, folder, 'restore');
+  });
   const ordered = await sortNewestFirst(archives);
   const choicesByServer: (readonly Choice[])[] = [];
   for (const group of Map.groupBy(ordered, (archive) => newestOfServer(archive, ordered)).values()) {
@@ -51,7 +54,11 @@ export async function chooseArchive(folder: string, options: ChoiceOptions): Pro
   const newerUnreadable = unreadable.filter(({ date }) => date === undefined || date >= newestDate);
   const refusal = (reason: string) =>
     new Error(
-      `nothing was restored, because ${reason}. Name one of these files instead:\n${formatChoices(choices, newerUnreadable)}`,
+      [
+        `nothing was restored, because ${reason}.`,
+        ...formatChoices(choices),
+        ...formatUnreadable(newerUnreadable),
+      ].join('\n'),
     );
   const hint =
     currentServerId === undefined ? '' : `; the one that is in the data folder now has the id ${currentServerId}`;
@@ -65,7 +72,8 @@ export async function chooseArchive(folder: string, options: ChoiceOptions): Pro
     );
   if (newest.state !== 'complete') throw refusal(`the newest backup in ${folder} is ${newest.state}`);
   for (const { file, code, reason } of unreadable)
-    if (code !== undefined) warn(escapeForTerminal(`Warning: skipped ${file}, whose name has an older date: ${reason}`));
+    if (code !== undefined)
+      warn(escapeForTerminal(`Warning: skipped ${file}, whose name has an older date: ${reason}`));
   return newest.file;
 }
 
@@ -119,7 +127,8 @@ async function assess({ file, manifest }: ListedArchive, inspect: Inspect): Prom
   }
 }
 
-function formatChoices(choices: readonly Choice[], unreadable: readonly UnreadableArchive[]): string {
+function formatChoices(choices: readonly Choice[]): readonly string[] {
+  if (choices.length === 0) return [];
   const rows = choices.map(({ file, manifest, users, state, reason }) => [
     file,
     describeServer(manifest),
@@ -127,6 +136,11 @@ function formatChoices(choices: readonly Choice[], unreadable: readonly Unreadab
     String(users ?? '?'),
     reason === undefined ? state : `${state}: ${reason}`,
   ]);
-  for (const { file, reason } of unreadable) rows.push([file, '?', '?', '?', `unusable: ${reason}`]);
-  return escapeForTerminal(tableLines(['file', 'server', 'time', 'users', 'state'], rows).join('\n'));
+  const table = tableLines(['file', 'server', 'time', 'users', 'state'], rows);
+  return ['Name one of these files instead:', ...table.map(escapeForTerminal)];
+}
+
+function formatUnreadable(unreadable: readonly UnreadableArchive[]): readonly string[] {
+  const lines = unreadable.map(({ file, reason }) => escapeForTerminal(`${file} is unusable: ${reason}`));
+  return unreadable.some(({ code }) => code === 'EACCES') ? [...lines, containerAdvice('restore')] : lines;
 }

@@ -72,7 +72,7 @@ interface RestoreContext extends RestoreOptions {
 export async function restore(path: string, options: RestoreOptions, output: Output): Promise<void> {
   process.umask(0o077);
   const folder = resolve(options.data);
-  const isFolder = path !== PIPE && !isS3Url(path) && statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  const isFolder = path !== PIPE && !isS3Url(path) && existsSync(path) && statSync(path).isDirectory();
   const context = { ...options, folder, isFolder, output };
   if (!usesMysql(folder)) refuseOtherStore(folder);
   // Open a named archive first, so that a mistyped name creates no data folder.

@@ -4,6 +4,7 @@ import { fstatSync, fsyncSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
+import { describeFileError } from '../../platform/file-errors.ts';
 import { isS3Url, openS3Object } from './s3.ts';
 
 export const PIPE = '-';
@@ -16,15 +17,33 @@ export interface ArchiveSource {
   readonly stream: Readable;
 }
 
+type ReadingCommand = 'restore' | 'backup --verify';
+
+/** The way around EACCES in a container, where not even root may read or chown the files of another user. */
+export function containerAdvice(command: ReadingCommand): string {
+  return (
+    `In a container, chown is denied. Pipe in the host's copy instead, with Compose: docker compose run --rm -T picl-idp ${command} - < FILE\n` +
+    'To copy backups into the volume with the right owner, see "After a lost data folder" in docs/self-hosting/backups.md'
+  );
+}
+
+/** Explains why a backup, or a folder of backups, cannot be opened. */
+export function explainUnreadable(error: unknown, path: string, command: ReadingCommand): Error {
+  const advice = (error as NodeJS.ErrnoException).code === 'EACCES' ? `\n${containerAdvice(command)}` : '';
+  return new Error(`${path} cannot be read: ${describeFileError(error, path)}${advice}`);
+}
+
 /** Opens a backup for reading. The caller must destroy the stream. */
-export async function openSource(file: string): Promise<ArchiveSource> {
+export async function openSource(file: string, command: ReadingCommand = 'restore'): Promise<ArchiveSource> {
   if (file === PIPE) {
     if (process.stdin.isTTY) throw new Error('standard input is a terminal: pipe a backup into it, or name a file');
     return { name: 'standard input', size: undefined, stream: process.stdin };
   }
   if (isS3Url(file)) return { name: file, ...(await openS3Object(file)) };
   const name = resolve(file);
-  const handle = await open(name);
+  const handle = await open(name).catch((error: unknown) => {
+    throw explainUnreadable(error, name, command);
+  });
   const stats = await handle.stat();
   if (stats.isDirectory()) {
     await handle.close();

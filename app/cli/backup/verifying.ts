@@ -23,7 +23,7 @@ export async function verify(
   output: Output,
 ): Promise<void> {
   process.umask(0o077);
-  const { name, size, stream } = await openSource(file);
+  const { name, size, stream } = await openSource(file, 'backup --verify');
   const progress = progressLine({ json });
   const { madeAt, ...summary } = await withWorkFolder(join(tmpdir(), 'picl-idp-verify'), async (workFolder) => {
     const copyFolder = join(workFolder, 'copy');

@@ -216,3 +216,36 @@ test('a data folder that is a link, with secrets that are links as Kubernetes ma
     expect(await readFile(at('of-root'), 'utf8')).toBe('precious');
   });
 });
+
+(process.getuid?.() === 0 ? describe : describe.skip)("without capabilities, another user's backup", () => {
+  const WITHOUT_CAPABILITIES = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'];
+  const FILE = 'copied/before-the-move.tar.gz';
+  beforeEach(async () => {
+    await mkdir(at('copied'));
+    await command('backup', at(FILE), '--data', box.folder);
+    await cp(at(FILE), at('on-the-host'));
+    await chown(at(FILE), SERVICE_USER, SERVICE_USER);
+  });
+
+  test.each([
+    ['restore copied', 'restore'],
+    [`restore ${FILE}`, 'restore'],
+    [`backup --verify ${FILE}`, 'backup --verify'],
+  ])('makes %s name the owner, the user, and a command that works', (failing, advised) => {
+    const { status, stderr } = shell(`cd tmp; ${PICL} ${failing.replace('copied', '../copied')}`, WITHOUT_CAPABILITIES);
+    expect(status).toBe(1);
+    expect(stderr).toContain(`${at(FILE)} has owner 61234:61234 and mode 600, and this process runs as uid 0`);
+    expect(stderr).toContain(`docker compose run --rm -T picl-idp ${advised} - < FILE\n`);
+    expect(stderr).not.toContain('Name one of these files');
+    expect(shell(`cd tmp; ${PICL} ${advised} - < ../on-the-host`, WITHOUT_CAPABILITIES).status).toBe(0);
+  });
+
+  test('is explained in the same way if its folder is closed too', async () => {
+    await chown(at('copied'), SERVICE_USER, SERVICE_USER);
+    await chmod(at('copied'), 0o700);
+    for (const path of ['copied', FILE])
+      expect(shell(`${PICL} restore ${path} --data new`, WITHOUT_CAPABILITIES).stderr).toMatch(
+        /copied has owner 61234:61234 and mode 700, .*\n.* restore - < FILE\n/,
+      );
+  });
+});
