@@ -64,7 +64,7 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
       try {
         await transport.sendMail({ ...toNodemailerMessage(mail), signal });
       } catch (error) {
-        throw toMailFailed(error as SmtpError, `${host}:${port}`, login);
+        throw toMailFailed(error as SmtpError, options);
       }
     },
     close: () => transport.close(),
@@ -88,15 +88,20 @@ const NO_SUCH_ADDRESS = /^5\d\d[ -]5\.1\.[1236]\b/;
  * Converts an SMTP error to MailFailed. Its message omits the original message and the server's response, because both may contain the
  * recipient.
  */
-function toMailFailed(error: SmtpError, server: string, login: SmtpOptions['login']): MailFailed {
-  const { code, originalCode, response = '', responseCode, command = '' } = error;
-  const certificateProblem = describeCertificateError(originalCode ?? code, server);
-  const errorSummary = [originalCode ?? code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
-  const message = `the mail transport failed: ${certificateProblem ?? `${server} ${errorSummary}`}`;
+function toMailFailed(error: SmtpError, options: SmtpOptions): MailFailed {
+  const { response = '', responseCode, command = '' } = error;
+  const code = error.originalCode ?? error.code ?? '';
+  const server = `${options.host}:${options.port}`;
+  const connectionProblem = describeConnectionError(code, server, options);
+  const problem = connectionProblem ?? describeCertificateError(code, server);
+  const errorSummary = [code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
+  const message = `the mail transport failed: ${problem ?? `${server} ${errorSummary}`}`;
+  // Node's or OpenSSL's message adds nothing to an explained connection error.
+  const detail = response || (connectionProblem === undefined ? error.message : '');
   const isMessageError = command === 'RCPT TO' || command === 'DATA';
   return new MailFailed(message, {
     fault: !isMessageError ? 'server' : NO_SUCH_ADDRESS.test(response) ? 'address' : 'mail',
-    detail: withoutCredentials(response || error.message, login),
+    detail: detail === '' ? undefined : withoutCredentials(detail, options.login),
   });
 }
 
@@ -125,6 +130,28 @@ function partsOf(secret: string): readonly string[] {
   return Array.from({ length }, (_, start) => secret.slice(start, start + SECRET_PART_CHARACTERS));
 }
 
+/** @returns undefined for a code that is not about reaching the server */
+function describeConnectionError(code: string, server: string, { host }: SmtpOptions): string | undefined {
+  switch (code) {
+    case 'ECONNREFUSED': {
+      const hint = isLoopback(host) ? `. In a container, ${host} is the container itself, not its host` : '';
+      return `${server} refused the connection (${code}): check the port, and that the mail server runs${hint}`;
+    }
+    case 'EHOSTUNREACH':
+    case 'ENETUNREACH':
+      return `${server} cannot be reached (${code}): check the address and the firewall`;
+    case 'ENOTFOUND':
+    case 'EAI_AGAIN':
+      return `the name ${host} cannot be resolved (${code}): check its spelling and the DNS`;
+    // OpenSSL has read a plaintext greeting as a TLS record.
+    case 'ERR_SSL_WRONG_VERSION_NUMBER':
+    case 'ERR_SSL_PACKET_LENGTH_TOO_LONG':
+      return `${server} responded without TLS (${code}): smtps:// is for implicit TLS, usually on port ${TLS_PORT}. For a STARTTLS port, such as 587, use smtp://`;
+    default:
+      return undefined;
+  }
+}
+
 const UNTRUSTED = 'is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file';
 const NAME_MISMATCH = 'does not match the host name: connect with a name that it lists';
 
@@ -141,7 +168,7 @@ const CERTIFICATE_ERRORS: Readonly<Record<string, string>> = {
 };
 
 /** @returns undefined for a code that is not about a certificate */
-function describeCertificateError(code: string | undefined, server: string): string | undefined {
-  const explanation = code === undefined ? undefined : CERTIFICATE_ERRORS[code];
+function describeCertificateError(code: string, server: string): string | undefined {
+  const explanation = CERTIFICATE_ERRORS[code];
   return explanation && `the certificate of ${server} ${explanation} (${code})`;
 }

@@ -62,7 +62,7 @@ async function send(email: string, { sender, server }: MailStatus, transport: Ma
     if (signal.aborted)
       throw new AdminError(
         409,
-        `There was no response from ${server} within ${SEND_TIMEOUT_MS / 1000} s. Check its name, its port and the firewall.`,
+        `There was no response from ${server} within ${SEND_TIMEOUT_MS / 1000} s. Check its name, its port and the firewall. A port for implicit TLS other than 465 needs smtps://.`,
       );
     if (!(error instanceof MailFailed)) throw error;
     const detail = error.detail === undefined ? '' : ` Details: ${error.detail.slice(0, DETAIL_CHARACTERS_MAX)}`;

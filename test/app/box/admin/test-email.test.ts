@@ -40,9 +40,9 @@ async function startMailServer(options: SMTPServerOptions = {}): Promise<number>
 }
 
 /** @param port undefined for a server without email */
-function openRoute(port: number | undefined) {
+function openRoute(port: number | undefined, changes: Partial<Parameters<typeof openSmtpTransport>[0]> = {}) {
   const transport =
-    port === undefined ? NO_TRANSPORT : openSmtpTransport({ host: '127.0.0.1', port, tls: false, login: LOGIN });
+    port === undefined ? NO_TRANSPORT : openSmtpTransport({ host: '127.0.0.1', port, tls: false, login: LOGIN, ...changes });
   cleanup.defer(() => transport.close());
   const mail = port === undefined ? null : { sender: 'sync@example.org', server: 'mail.example.org:25' };
   const log = createLogger({
@@ -135,7 +135,17 @@ test('says that the port is closed', async () => {
   const port = await startMailServer();
   await cleanup.move().disposeAsync();
   cleanup = new AsyncDisposableStack();
-  expect(await openRoute(port)('ana@example.org')).toMatch(/^409 .*ECONNREFUSED/);
+  expect(await openRoute(port)('ana@example.org')).toBe(
+    `409 The email was not sent, because the mail transport failed: 127.0.0.1:${port} refused the connection (ECONNREFUSED): check the port, and that the mail server runs. In a container, 127.0.0.1 is the container itself, not its host.`,
+  );
+});
+
+test("says that smtps:// does not fit a STARTTLS port, without OpenSSL's message", async () => {
+  const server = createServer((socket) => socket.on('error', () => undefined).resume().end('220 mail.example.org\r\n'));
+  await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
+  cleanup.use(server);
+  const send = openRoute((server.address() as AddressInfo).port, { tls: true, tlsFirst: true });
+  expect(await send('ana@example.org')).toMatch(/^409 .* responded without TLS .* such as 587, use smtp:\/\/\.$/);
 });
 
 test('gives up on a server that never greets', async () => {
@@ -147,7 +157,7 @@ test('gives up on a server that never greets', async () => {
   const spy = jest.spyOn(AbortSignal, 'timeout').mockReturnValue(timeout.signal);
   cleanup.defer(() => spy.mockRestore());
   server.on('connection', () => timeout.abort());
-  expect(await send('ana@example.org')).toMatch(/^409 There was no response from mail.example.org:25 within 20 s/);
+  expect(await send('ana@example.org')).toMatch(/^409 There was no response from mail.example.org:25 within 20 s.* needs smtps:/);
 });
 
 test('says so if the server sends no email', async () => {
