@@ -66,6 +66,10 @@ function collectWarnings(config: BoxConfig, state: StartupState): readonly strin
     warnings.push(
       "BOX_LISTEN_HOST: anyone who can reach this host can read all email in the mail sink and reset any user's password",
     );
+  if (config.BOX_SMTP_TLS_OPTIONAL === true && config.BOX_SMTP !== undefined && !isLoopback(config.BOX_SMTP.host))
+    warnings.push(
+      `BOX_SMTP_TLS_OPTIONAL: email may reach ${config.BOX_SMTP.host} without TLS, so anyone on the network in between can read password reset links and take over accounts`,
+    );
   if (tokenEndpoint === undefined) warnings.push(...noTokenServerWarnings(config));
   else
     warnings.push(

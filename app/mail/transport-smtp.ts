@@ -25,6 +25,8 @@ interface SmtpOptions {
   readonly tls: boolean;
   /** Uses implicit TLS on any port. @default false */
   readonly tlsFirst?: boolean;
+  /** If false, opportunistic TLS accepts any certificate. Required TLS never does. @default true, except on loopback */
+  readonly verifiesCertificate?: boolean | undefined;
   readonly login?: z.infer<typeof smtpLogin> | undefined;
   /**
    * The service's public URL. Its host is sent in EHLO, because relays may reject the local host name. @default the
@@ -42,6 +44,8 @@ function ehloNameOf(publicUrl: string): string {
 
 export function openSmtpTransport(options: SmtpOptions): MailTransport {
   const { host, port, tls, tlsFirst = false, login, publicUrl } = options;
+  // A local mail server usually has a self-signed certificate, and loopback traffic cannot be intercepted.
+  const { verifiesCertificate = !isLoopback(host) } = options;
   const transport = createTransport({
     pool: true,
     host,
@@ -49,8 +53,7 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
     ...(publicUrl === undefined ? {} : { name: ehloNameOf(publicUrl) }),
     secure: tlsFirst || (tls && port === TLS_PORT),
     requireTLS: tls,
-    // A local mail server usually has a self-signed certificate, and loopback traffic cannot be intercepted.
-    ...(!tls && isLoopback(host) ? { tls: { rejectUnauthorized: false } } : {}),
+    ...(!tls && !verifiesCertificate ? { tls: { rejectUnauthorized: false } } : {}),
     ...(login === undefined ? {} : { auth: { user: login.username, pass: login.password } }),
     maxConnections: CONNECTIONS_MAX,
     connectionTimeout: SMTP_TIMEOUT_MS,
@@ -93,7 +96,8 @@ function toMailFailed(error: SmtpError, options: SmtpOptions): MailFailed {
   const code = error.originalCode ?? error.code ?? '';
   const server = `${options.host}:${options.port}`;
   const connectionProblem = describeConnectionError(code, server, options);
-  const problem = connectionProblem ?? describeCertificateError(code, server);
+  const problem =
+    connectionProblem ?? describeMissingTls(error, server, options) ?? describeCertificateError(code, server);
   const errorSummary = [code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
   const message = `the mail transport failed: ${problem ?? `${server} ${errorSummary}`}`;
   // Node's or OpenSSL's message adds nothing to an explained connection error.
@@ -150,6 +154,15 @@ function describeConnectionError(code: string, server: string, { host }: SmtpOpt
     default:
       return undefined;
   }
+}
+
+/** @returns undefined unless TLS is required, and the server has rejected STARTTLS or does not know EHLO */
+function describeMissingTls(error: SmtpError, server: string, { tls, login }: SmtpOptions): string | undefined {
+  const { command, responseCode } = error;
+  const lacksEhlo = command === 'EHLO' && (responseCode === 500 || responseCode === 502);
+  if (!tls || responseCode === undefined || (command !== 'STARTTLS' && !lacksEhlo)) return undefined;
+  const relay = login === undefined ? 'a relay' : 'a relay that needs no login';
+  return `TLS is required, but ${server} does not offer it (${command} ${responseCode}): enable STARTTLS there. For ${relay} on a network that you trust, start with --smtp-tls-optional or BOX_SMTP_TLS_OPTIONAL=true`;
 }
 
 const UNTRUSTED = 'is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file';

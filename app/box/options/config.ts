@@ -42,6 +42,7 @@ function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: 
 
 function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkMail(value, report);
+  checkOptionalTls(value, report);
   checkBackups(value, report);
   checkSyncStorage(value, report);
   checkCassandra(value, report);
@@ -97,6 +98,18 @@ function checkMail(value: BoxConfig, report: ReportIssue): void {
     report('BOX_SES_CONFIGURATION_SET', 'only with BOX_SES_REGION');
   if (value.BOX_SMTP_LOGIN_FILE !== undefined && smtp === undefined)
     report('BOX_SMTP_LOGIN_FILE', 'only with BOX_SMTP');
+}
+
+function checkOptionalTls(value: BoxConfig, report: ReportIssue): void {
+  const { BOX_SMTP: smtp } = value;
+  if (value.BOX_SMTP_TLS_OPTIONAL !== true) return;
+  if (smtp === undefined) report('BOX_SMTP_TLS_OPTIONAL', 'only with BOX_SMTP');
+  else if (smtp.tlsFirst) report('BOX_SMTP_TLS_OPTIONAL', 'only without smtps:// and port 465, which always use TLS');
+  if (value.BOX_SMTP_LOGIN_FILE !== undefined)
+    report(
+      'BOX_SMTP_TLS_OPTIONAL',
+      'only without BOX_SMTP_LOGIN_FILE, whose password must not cross a network without TLS',
+    );
 }
 
 function checkBackups(value: BoxConfig, report: ReportIssue): void {

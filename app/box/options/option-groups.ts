@@ -31,6 +31,7 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
       'BOX_MAIL',
       'BOX_SMTP',
       'BOX_SMTP_LOGIN_FILE',
+      'BOX_SMTP_TLS_OPTIONAL',
       'BOX_MAIL_SENDER',
       'BOX_SES_REGION',
       'BOX_SES_CONFIGURATION_SET',

@@ -221,6 +221,12 @@ export const BOX_OPTIONS = {
     absolutePath.optional(),
     { parse: resolve },
   ),
+  BOX_SMTP_TLS_OPTIONAL: option(
+    '--smtp-tls-optional',
+    'allow a mail relay without TLS; STARTTLS is used if it is offered, with any certificate. Not with --smtp-login',
+    flag.optional(),
+    { defaultValue: false },
+  ),
   BOX_SES_REGION: option(
     '--ses <region>',
     'send email through Amazon SES, using the instance role or the credentials in ~/.aws',

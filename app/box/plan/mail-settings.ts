@@ -41,14 +41,16 @@ export function mailTransportSettings(
       ...optional('DBWRITER_BOUNCE_QUEUE_URL', queueUrl),
     };
   }
+  const isTlsOptional = config.BOX_SMTP_TLS_OPTIONAL === true;
+  // TLS is not required on loopback, where traffic cannot be intercepted.
+  const needsProtection = (config.BOX_PRODUCTION || loginFile !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK);
   return {
     DBWRITER_MAIL_TRANSPORT: 'smtp',
     DBWRITER_SMTP_HOST: smtp?.host ?? LOOPBACK,
     DBWRITER_SMTP_PORT: smtp?.port ?? ports.mailSmtp,
-    // TLS is not required on loopback, where traffic cannot be intercepted.
-    DBWRITER_SMTP_TLS:
-      smtp?.tlsFirst === true ||
-      ((config.BOX_PRODUCTION || loginFile !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK)),
+    DBWRITER_SMTP_TLS: smtp?.tlsFirst === true || (needsProtection && !isTlsOptional),
+    // A check would only reject self-signed relays: an attacker on the path can remove the offer of STARTTLS anyway.
+    ...(isTlsOptional ? { DBWRITER_SMTP_TLS_VERIFY: false } : {}),
     ...(smtp?.tlsFirst === true ? { DBWRITER_SMTP_TLS_FIRST: true } : {}),
     ...optional('DBWRITER_SMTP_LOGIN_SECRET', loginFile && `file:${loginFile}`),
   };

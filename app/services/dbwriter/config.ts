@@ -99,6 +99,9 @@ export const DBWRITER_SETTINGS = z
     DBWRITER_SMTP_PORT: port.optional().describe('port of that server'),
     DBWRITER_SMTP_TLS: flag.optional().describe('require TLS'),
     DBWRITER_SMTP_TLS_FIRST: flag.optional().describe('use implicit TLS, as on port 465'),
+    DBWRITER_SMTP_TLS_VERIFY: flag
+      .optional()
+      .describe('whether to verify the certificate if TLS is not required; if unset, true except on loopback'),
     DBWRITER_SMTP_LOGIN_SECRET: secretReference
       .optional()
       .describe('SMTP username and password, if the server requires them'),

@@ -143,3 +143,8 @@ test.each([
   const warnings = warningsOf({ parameters: ['--token-url', url], environment: {} }, state);
   expect(warnings).toContainEqual(expect.stringContaining(expected));
 });
+
+test('warns about optional TLS, unless the mail relay is on loopback', () => {
+  expect(warnedSettings(['--smtp', 'relay.example.org', '--smtp-tls-optional'])).toEqual(['--smtp-tls-optional']);
+  expect(warnedSettings(['--smtp', 'localhost', '--smtp-tls-optional'])).toEqual([]);
+});

@@ -1,7 +1,7 @@
 /** Tests the SMTP transport and the email sink. */
 
 import type { AddressInfo } from 'node:net';
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
 import { MailFailed, openMailer } from '../../../app/mail/mailer.ts';
 import { renderMail } from '../../../app/mail/render.ts';
@@ -66,6 +66,39 @@ describe('SMTP', () => {
     await send('right');
     await expect(send('wrong')).rejects.toThrow(MailFailed);
     expect(sent).toEqual(['accounts']);
+  });
+
+  test.each([
+    [
+      'optional TLS sends plaintext without STARTTLS',
+      ['STARTTLS'],
+      { tls: false, verifiesCertificate: false },
+      [false],
+    ],
+    ['optional TLS accepts an untrusted certificate', [], { tls: false, verifiesCertificate: false }, [true]],
+    ['optional TLS can verify the certificate', [], { tls: false, verifiesCertificate: true }, []],
+    ['required TLS always verifies the certificate', [], { tls: true, verifiesCertificate: false }, []],
+  ])('%s', async (_name, disabledCommands, options, expected) => {
+    const encrypted: boolean[] = [];
+    // The server warns about its default certificate, which is self-signed.
+    jest.spyOn(console, 'error').mockImplementation(() => undefined);
+    closing.push(() => jest.restoreAllMocks());
+    const server = new SMTPServer({
+      disabledCommands: ['AUTH', ...disabledCommands],
+      onData: (stream, { secure }, done) => {
+        encrypted.push(secure);
+        stream.on('end', done).resume();
+      },
+    }).on('error', () => undefined);
+    await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
+    closing.push(() => new Promise<void>((resolve) => server.close(() => resolve())));
+    const { port } = server.server.address() as AddressInfo;
+    const mailer = openMailer({ ...SETTINGS, transport: openSmtpTransport({ host: '127.0.0.1', port, ...options }) });
+    closing.push(() => mailer.close());
+    await mailer
+      .send({ kind: 'email-verified', to: TO, context: {} }, ID)
+      .catch(({ message }: MailFailed) => expect(message).toContain('the certificate of'));
+    expect(encrypted).toEqual(expected);
   });
 
   test('delivers the complete email to a case-insensitive mailbox', async () => {

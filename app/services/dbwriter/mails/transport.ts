@@ -13,7 +13,15 @@ export async function openTransport(config: DbwriterConfig): Promise<MailTranspo
   const { DBWRITER_SMTP_LOGIN_SECRET: secret, DBWRITER_SMTP_TLS_FIRST: tlsFirst = false } = config;
   const login = secret === undefined ? undefined : await readJsonSecret(secret, smtpLogin);
   if (config.DBWRITER_MAIL_TRANSPORT === 'smtp' && host !== undefined && port !== undefined)
-    return openSmtpTransport({ host, port, tls, tlsFirst, login, publicUrl: config.DBWRITER_PUBLIC_URL });
+    return openSmtpTransport({
+      host,
+      port,
+      tls,
+      tlsFirst,
+      verifiesCertificate: config.DBWRITER_SMTP_TLS_VERIFY,
+      login,
+      publicUrl: config.DBWRITER_PUBLIC_URL,
+    });
   const { DBWRITER_SES_REGION: region } = config;
   if (region === undefined) throw new RangeError('unreachable: the config schema requires SMTP or SES settings');
   return openSesTransport({ region, configurationSet: config.DBWRITER_SES_CONFIGURATION_SET });

@@ -42,7 +42,9 @@ async function startMailServer(options: SMTPServerOptions = {}): Promise<number>
 /** @param port undefined for a server without email */
 function openRoute(port: number | undefined, changes: Partial<Parameters<typeof openSmtpTransport>[0]> = {}) {
   const transport =
-    port === undefined ? NO_TRANSPORT : openSmtpTransport({ host: '127.0.0.1', port, tls: false, login: LOGIN, ...changes });
+    port === undefined
+      ? NO_TRANSPORT
+      : openSmtpTransport({ host: '127.0.0.1', port, tls: false, login: LOGIN, ...changes });
   cleanup.defer(() => transport.close());
   const mail = port === undefined ? null : { sender: 'sync@example.org', server: 'mail.example.org:25' };
   const log = createLogger({
@@ -141,12 +143,28 @@ test('says that the port is closed', async () => {
 });
 
 test("says that smtps:// does not fit a STARTTLS port, without OpenSSL's message", async () => {
-  const server = createServer((socket) => socket.on('error', () => undefined).resume().end('220 mail.example.org\r\n'));
+  const server = createServer((socket) =>
+    socket
+      .on('error', () => undefined)
+      .resume()
+      .end('220 mail.example.org\r\n'),
+  );
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
   cleanup.use(server);
   const send = openRoute((server.address() as AddressInfo).port, { tls: true, tlsFirst: true });
   expect(await send('ana@example.org')).toMatch(/^409 .* responded without TLS .* such as 587, use smtp:\/\/\.$/);
 });
+
+test.each([[['STARTTLS']], [['STARTTLS', 'EHLO']]])(
+  'says that TLS is required of a server without %j, and names the option',
+  async (disabledCommands) => {
+    const send = openRoute(await startMailServer({ disabledCommands }), { tls: true, login: undefined });
+    expect(await send('ana@example.org')).toMatch(
+      /^409 .*TLS is required, .* --smtp-tls-optional or BOX_SMTP_TLS_OPTIONAL=true/,
+    );
+    expect(received).toEqual([]);
+  },
+);
 
 test('gives up on a server that never greets', async () => {
   const server = createServer((socket) => cleanup.defer(() => void socket.destroy()));
@@ -157,7 +175,9 @@ test('gives up on a server that never greets', async () => {
   const spy = jest.spyOn(AbortSignal, 'timeout').mockReturnValue(timeout.signal);
   cleanup.defer(() => spy.mockRestore());
   server.on('connection', () => timeout.abort());
-  expect(await send('ana@example.org')).toMatch(/^409 There was no response from mail.example.org:25 within 20 s.* needs smtps:/);
+  expect(await send('ana@example.org')).toMatch(
+    /^409 There was no response from mail.example.org:25 within 20 s.* needs smtps:/,
+  );
 });
 
 test('says so if the server sends no email', async () => {

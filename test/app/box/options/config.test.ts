@@ -370,6 +370,28 @@ test('a local SMTP server needs no TLS, even in production with a login', () => 
   }
 });
 
+test('production requires TLS of a remote SMTP server, unless --smtp-tls-optional is given', () => {
+  const tlsOf = (...options: readonly string[]) => {
+    const { dbwriter } = rolesOf([...PRODUCTION, '--smtp', 'relay.example.org:25', ...options]);
+    return { isRequired: dbwriter.DBWRITER_SMTP_TLS, verifies: dbwriter.DBWRITER_SMTP_TLS_VERIFY };
+  };
+  expect(tlsOf()).toEqual({ isRequired: true, verifies: undefined });
+  expect(tlsOf('--smtp-tls-optional')).toEqual({ isRequired: false, verifies: false });
+});
+
+test.each([
+  [[], 'only with --smtp'],
+  [['--smtp', 'relay.example.org:465'], 'only without smtps:// and port 465, which always use TLS'],
+  [
+    ['--smtp', 'relay.example.org', '--smtp-login', '/login.json'],
+    'only without --smtp-login, whose password must not cross a network without TLS',
+  ],
+])('rejects --smtp-tls-optional with %j', (options, allowed) => {
+  expect(optionErrors('--smtp-tls-optional', ...options)).toEqual([
+    `--smtp-tls-optional: got "true", allowed: ${allowed}`,
+  ]);
+});
+
 test('rejects --bounce-queue without --ses', () => {
   expect(optionErrors('--bounce-queue', QUEUE)).toEqual([`--bounce-queue: got "${QUEUE}", allowed: only with --ses`]);
 });
