@@ -11,6 +11,7 @@ import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
 import type { Log } from './log.ts';
 import { type PortSharing, sharePort } from './main-port.ts';
 import { metricsOf } from './metrics.ts';
+import { decodeRoutePath } from './path-prefix.ts';
 import { reportRequests } from './prometheus.ts';
 import { assignRequestIds } from './request-id.ts';
 import { measureRequests } from './request-metrics.ts';
@@ -86,6 +87,9 @@ export function createHttpServer({
   app.addContentTypeParser('application/json', { parseAs: 'string' }, async (_request: FastifyRequest, body: string) =>
     parseJsonBody(body),
   );
+  app.addHook('onRoute', (route) => {
+    route.url = decodeRoutePath(route.url);
+  });
   assignRequestIds(app);
   if (log !== undefined) {
     measureRequests(app, metricsOf(log));

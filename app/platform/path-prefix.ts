@@ -7,6 +7,21 @@ export function pathPrefixOf(publicUrl: string): string {
 }
 
 /**
+ * Decodes a route's path, because the router compares it with the decoded path of each request. A path is left as it is
+ * unless its escapes are exactly those that a URL parser makes: others, such as %2A, could turn into router syntax.
+ */
+export function decodeRoutePath(path: string): string {
+  if (!path.includes('%')) return path;
+  try {
+    const decoded = decodeURI(path);
+    return !decoded.includes('%') && new URL(`http://host${decoded}`).pathname === path ? decoded : path;
+  } catch {
+    // It is not UTF-8.
+    return path;
+  }
+}
+
+/**
  * Returns the path prefixes for routes that clients may request at either location: the host's root and the public URL's
  * path, without trailing slashes.
  */

@@ -10,6 +10,7 @@ import * as z from 'zod';
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
 import { isLoopback, isLoopbackUrl, localUrlHost } from '../../platform/addresses.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/config.ts';
+import { decodeRoutePath } from '../../platform/path-prefix.ts';
 import { BOX_OPTIONS } from './option-table.ts';
 
 type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };
@@ -56,12 +57,22 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   if (hasExternalAccounts) checkExternalAccounts(value, report);
   else if (value.BOX_SIGN_UP === 'open' && value.BOX_SIGN_UP_ALLOW !== undefined)
     report('BOX_SIGN_UP', 'closed when BOX_SIGN_UP_ALLOW is set');
-  // No accounts route would match. The other services also respond at the root, behind a proxy that strips the path.
-  if (!hasExternalAccounts && /^https?:\/\/[^/\s]+\/.*\s/.test(value.BOX_PUBLIC_URL ?? ''))
-    report('BOX_PUBLIC_URL', 'a URL without spaces');
+  checkPathPrefixes(value, report);
   if (value.BOX_PRODUCTION) checkProduction(value, report);
   else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
     report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');
+}
+
+function checkPathPrefixes(value: BoxConfig, report: ReportIssue): void {
+  const pathOf = (url = '') => URL.parse(url)?.pathname ?? '';
+  // The router takes it for a wildcard.
+  for (const name of ['BOX_PUBLIC_URL', 'BOX_TOKEN_URL', 'BOX_STORAGE_URL'] as const)
+    if (pathOf(value[name]).includes('*')) report(name, 'a URL without * in its path');
+  // The other services also respond at the root, so any path works for them behind a proxy that strips it.
+  if (value.BOX_ACCOUNTS !== undefined) return;
+  if (/^https?:\/\/[^/\s]+\/.*\s/.test(value.BOX_PUBLIC_URL ?? '')) report('BOX_PUBLIC_URL', 'a URL without spaces');
+  else if (decodeRoutePath(pathOf(value.BOX_PUBLIC_URL)).includes('%'))
+    report('BOX_PUBLIC_URL', 'a URL without % in its path; write letters as they are, such as /família');
 }
 
 const LOCAL_ACCOUNTS_SETTINGS = [

@@ -15,9 +15,11 @@ const PROVISIONING_PAGES = { 'sign_in.html': 'Sign in', 'provision.html': 'Provi
 export function registerLegacyRoutes(app: FastifyInstance, { keysigner, contentUrl, publicUrl }: WebheadService): void {
   for (const root of rootAndPrefix(publicUrl)) registerBrowserIdDocuments(app, { root, keysigner });
   const prefix = pathPrefixOf(publicUrl);
+  // A header takes only ASCII.
+  const encodedContentUrl = new URL(contentUrl).origin + pathPrefixOf(contentUrl);
   for (const path of ['/v1/verify_email', '/v1/complete_reset_password', '/v1/complete_unlock_account']) {
     app.get(prefix + path, async (request, reply) =>
-      reply.redirect(contentUrl + request.url.slice(prefix.length), 302),
+      reply.redirect(encodedContentUrl + request.url.slice(prefix.length), 302),
     );
   }
   app.all(`${prefix}/v0/*`, async () => {

@@ -71,7 +71,7 @@ async function openStorage(accessToken: string, rotated = 1_700_000_000_000) {
   expect(response.status).toBe(200);
   const { id, key, api_endpoint } = (await response.json()) as Record<string, string>;
   const send = (method: string, body?: string) => {
-    const url = `${api_endpoint}/storage/tabs/a`;
+    const url = new URL(`${api_endpoint}/storage/tabs/a`).href;
     const { header } = hawk.header(url, method, { credentials: { id, key, algorithm: 'sha256' } });
     return viaMainPort(url, { method, body, headers: { authorization: header, 'content-type': 'application/json' } });
   };
@@ -87,6 +87,20 @@ async function openStorageOf(client: AccountsClient, sessionToken: string) {
   const { accessToken, rotated } = await findAccess(client, sessionToken);
   return openStorage(accessToken, rotated);
 }
+
+test.each([
+  ['/família/семья', ['--admin']],
+  ['/fam%C3%ADlia%20x', ['--separate-processes']],
+])('a user syncs and opens the pages below the path %s, with %j', async (path, options) => {
+  const url = `http://127.0.0.1:${ports.main}${path}`;
+  await start(tempDir(), [...options, '--url', url]);
+  const { sessionToken } = await accountsClient().createAccount(ANA);
+  const storage = await openStorageOf(accountsClient(), sessionToken);
+  expect(await storage.upload('sealed')).toBe(200);
+  const pages = ['/.well-known/fxa-client-configuration', '/__heartbeat__', '/pair', '/pages', '/v1/verify_email'];
+  if (options.includes('--admin')) pages.push('/admin');
+  for (const page of pages) expect([page, (await fetch(url + page)).status]).toEqual([page, 200]);
+});
 
 test('a user syncs without a route to the public URL, and the operator switches forms at any restart', async () => {
   const folder = tempDir();

@@ -60,3 +60,18 @@ test('a space in the path is rejected only for the accounts service', () => {
     expect(() => load(option)).toThrow(new RegExp(`${option}: got .*a URL without spaces`));
   expect(load('--token-url').BOX_TOKEN_URL).toBe('https://a.test/my sync');
 });
+
+test.each(['/a%2Fb', '/100%', '/a%25b', '/fam%EDlia', '/fam%c3%adlia', '/a%2Ab'])(
+  'the path %s, which no route can match, is rejected only for the accounts service',
+  (path) => {
+    const load = (option: string) => loadBoxConfig({ parameters: [option, `https://a.test${path}`], environment: {} });
+    expect(() => load('--url')).toThrow(/--url: got .*a URL without % in its path/);
+    expect(load('--token-url').BOX_TOKEN_URL).toBe(`https://a.test${path}`);
+  },
+);
+
+test.each(['--url', '--public-url', '--token-url', '--storage-url'])('%s rejects * in the path', (option) => {
+  expect(() => loadBoxConfig({ parameters: [option, 'https://a.test/sync/*'], environment: {} })).toThrow(
+    `${option}: got "https://a.test/sync/*", allowed: a URL without * in its path`,
+  );
+});
