@@ -11,6 +11,7 @@ import type { BackupFolder } from './backup-folder.ts';
 import { type FormatCommand, listNotices, presentBackups } from './notices.ts';
 import type { BackupList, BackupStatus } from './status.ts';
 import type { Uptime } from './steady-clock.ts';
+import { readTimeZone } from './time-zone.ts';
 
 /** The hour of the nightly backup, in the host's time zone. */
 const NIGHTLY_HOUR = 3;
@@ -63,6 +64,7 @@ interface SchedulerOptions {
 export function createScheduler(options: SchedulerOptions): StartingScheduler {
   const { folder, omissions, log, formatCommand, now, uptime, pollIntervalMs = POLL_INTERVAL_MS } = options;
   const startedAt = now();
+  const timeZone = readTimeZone(startedAt);
   const stopping = new AbortController();
   let running: Promise<void> | undefined;
   let failure: BackupStatus['failure'];
@@ -139,6 +141,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       skippedAt,
       isOverdue: Math.abs(time - (succeededAt ?? startedAt)) > OVERDUE_AFTER_MS,
       nextAt: nextAttemptAt(time, { madeAt: succeededAt, failedAt: failure?.at }),
+      timeZone: timeZone.nameAt(time),
       count: backups.length,
       omissions,
       notices: listNotices(folder.history(), formatCommand),
@@ -181,6 +184,8 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
         );
     },
     startSchedule: () => {
+      log.info(`the nightly backup runs at 0${NIGHTLY_HOUR}:00 in the time zone ${timeZone.nameAt(now())}`);
+      if (timeZone.warning !== undefined) log.warn(timeZone.warning);
       logNewNotices();
       if (!stopping.signal.aborted) timer = setInterval(poll, pollIntervalMs);
     },

@@ -37,6 +37,8 @@ export interface BackupStatus {
   readonly skippedAt?: number | undefined;
   readonly isOverdue: boolean;
   readonly nextAt: number;
+  /** The time zone of the nightly backup, such as `Europe/Lisbon (UTC+01:00)`. */
+  readonly timeZone: string;
   /** The number of backups that are kept now. */
   readonly count: number;
   /** Sentences that say what the backups lack, such as accounts in MySQL. */

@@ -111,7 +111,7 @@ function describeNodes(nodes: readonly StorageNode[] | null): readonly (HTMLElem
 function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
   if (backups === null)
     return [create('p', 'warning', 'Off. Start the server with ', create('code', '', '--backups FOLDER'))];
-  const { folder, isRunning, last, failure, isOverdue, nextAt, count } = backups;
+  const { folder, isRunning, last, failure, isOverdue, nextAt, timeZone, count } = backups;
   const warnings = [...backups.omissions];
   if (isOverdue) warnings.unshift('A backup is overdue.');
   if (failure !== undefined) warnings.unshift(`The backup of ${formatTime(failure.at)} failed: ${failure.reason}`);
@@ -121,6 +121,7 @@ function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
     ...backups.notices.map(describeNotice),
     ...warnings.map((warning) => create('p', 'warning', warning)),
     create('p', 'hint', `${next}. ${count} kept in `, create('code', '', folder)),
+    create('p', 'hint', `Time zone of the nightly backup: ${timeZone}`),
   ];
 }
 

@@ -113,6 +113,16 @@ test('keeps seven daily and four weekly backups over two months, and the oldest 
   expect(payload).toBe('written before Mon Mar 29 2027 03:00');
 });
 
+test('the start of the schedule logs the time zone, and warns about one that Node does not know', async () => {
+  const environment = jest.replaceProperty(process, 'env', { ...process.env, TZ: '/missing' });
+  const scheduler = await start().finally(() => environment.restore());
+  scheduler.startSchedule();
+  expect(logged).toEqual([
+    `the nightly backup runs at 03:00 in the time zone ${scheduler.status().timeZone}`,
+    expect.stringMatching(/^TZ: Node does not support "\/missing"/),
+  ]);
+});
+
 test('after a restart, a backup is due only if a night has passed or none is left', async () => {
   const name = await backUp(await start(), '2027-03-01T12:00');
   time = at('2027-03-02T02:59');
@@ -123,6 +133,7 @@ test('after a restart, a backup is due only if a night has passed or none is lef
     failure: undefined,
     isOverdue: false,
     nextAt: at('2027-03-02T03:00'),
+    timeZone: expect.stringMatching(/UTC[+-]\d\d:\d\d/),
     count: 1,
     omissions: [],
     notices: [],
