@@ -18,7 +18,7 @@ import { type Preparation, prepareStart } from './prepare-start.ts';
 import { printReady } from './ready-message.ts';
 import { toStartFailure } from './start-errors.ts';
 import { type StartContext, startServices } from './start-services.ts';
-import { openFilesLimitWarnings, startWarnings } from './start-warnings.ts';
+import { hostWarnings, startWarnings } from './start-warnings.ts';
 
 /** The startup time, for each kind of database, after which the box logs an error. The box keeps waiting afterwards. */
 const SLOW_START_MS = { sqlite: 60_000, cassandra: 180_000, mysql: 120_000 } as const;
@@ -99,7 +99,7 @@ function logPreparation(config: BoxConfig, { data, dataWarnings, certificate }: 
     'listening; client IP addresses are read from behind this many trusted proxies',
   );
   for (const notice of data.notices) log.info(notice);
-  for (const warning of [...dataWarnings, ...openFilesLimitWarnings()]) log.warn(warning);
+  for (const warning of [...dataWarnings, ...hostWarnings()]) log.warn(warning);
   if (certificate === undefined) return;
   if (certificate.isReplaced)
     log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);

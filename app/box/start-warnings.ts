@@ -4,6 +4,7 @@
  */
 
 import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/addresses.ts';
+import { describeUnusableCaFile } from '../platform/extra-ca.ts';
 import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platform/open-files-limit.ts';
 import { PUBLIC_CONNECTIONS_MAX } from '../platform/public-port.ts';
 import type { StorageHistory } from './data-folder/storage-history.ts';
@@ -162,11 +163,14 @@ function ignoredSettingWarnings(request: StartRequest): readonly string[] {
   ];
 }
 
+/** Warnings about the process's environment, which hold whatever the options are. */
+export function hostWarnings(): readonly string[] {
+  return [describeLowOpenFilesLimit(), describeUnusableCaFile()].filter((warning) => warning !== undefined);
+}
+
 /** Warns if the host's limit on open files lowers the limits on connections. */
-export function openFilesLimitWarnings(): readonly string[] {
+function describeLowOpenFilesLimit(): string | undefined {
   const limit = readOpenFilesLimit();
-  if (limit >= OPEN_FILES_NEEDED) return [];
-  return [
-    `the limit on open files is ${limit}, so the main port keeps only ${fitConnections(PUBLIC_CONNECTIONS_MAX, limit)} connections; for more, raise it to ${OPEN_FILES_NEEDED} with ulimit -n, systemd's LimitNOFILE or Docker's --ulimit nofile`,
-  ];
+  if (limit >= OPEN_FILES_NEEDED) return undefined;
+  return `the limit on open files is ${limit}, so the main port keeps only ${fitConnections(PUBLIC_CONNECTIONS_MAX, limit)} connections; for more, raise it to ${OPEN_FILES_NEEDED} with ulimit -n, systemd's LimitNOFILE or Docker's --ulimit nofile`;
 }

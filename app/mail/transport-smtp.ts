@@ -4,6 +4,7 @@ import { isIPv4 } from 'node:net';
 import { createTransport } from 'nodemailer';
 import type * as z from 'zod';
 import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
+import { privateCaAdvice } from '../platform/extra-ca.ts';
 import { MailFailed, type MailTransport, toNodemailerMessage } from './mailer.ts';
 import type { smtpLogin } from './smtp-login.ts';
 
@@ -165,7 +166,7 @@ function describeMissingTls(error: SmtpError, server: string, { tls, login }: Sm
   return `TLS is required, but ${server} does not offer it (${command} ${responseCode}): enable STARTTLS there. For ${relay} on a network that you trust, start with --smtp-tls-optional or BOX_SMTP_TLS_OPTIONAL=true`;
 }
 
-const UNTRUSTED = 'is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file';
+const UNTRUSTED = 'is not signed by a trusted CA';
 const NAME_MISMATCH = 'does not match the host name: connect with a name that it lists';
 
 /** Explanations of certificate errors, keyed by Node or OpenSSL error code. */
@@ -183,5 +184,6 @@ const CERTIFICATE_ERRORS: Readonly<Record<string, string>> = {
 /** @returns undefined for a code that is not about a certificate */
 function describeCertificateError(code: string, server: string): string | undefined {
   const explanation = CERTIFICATE_ERRORS[code];
-  return explanation && `the certificate of ${server} ${explanation} (${code})`;
+  const advice = explanation === UNTRUSTED ? `: ${privateCaAdvice()}` : '';
+  return explanation && `the certificate of ${server} ${explanation}${advice} (${code})`;
 }

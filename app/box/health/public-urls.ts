@@ -5,6 +5,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { HOUR_MS, MINUTE_MS } from '../../platform/durations.ts';
+import { privateCaAdvice } from '../../platform/extra-ca.ts';
 import type { Log } from '../../platform/log.ts';
 import type { BoxConfig } from '../options/config.ts';
 import { hasPublicStorageUrl } from '../plan/built-in-storage.ts';
@@ -83,7 +84,7 @@ async function findProblem(probes: readonly Probe[], ca: string | undefined): Pr
           : `status ${response.statusCode} is not from the ${service}; forward every path to the main port (--port)`,
       ({ code = '', message }: NodeJS.ErrnoException) =>
         /CERT|SIGNATURE/.test(code)
-          ? `its certificate is not trusted (${code}); for a private CA, set NODE_EXTRA_CA_CERTS to its PEM file`
+          ? `its certificate is not trusted (${code}); for a private CA, ${privateCaAdvice()}`
           : `${code || message}; check the DNS name, and that the proxy runs`,
     );
     if (problem !== undefined) return `${url}: ${problem}`;

@@ -1,7 +1,10 @@
 /** Tests the box's startup warnings and its checks of secret files. */
 
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { chmodSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { expect, test } from '@jest/globals';
 import { openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import { loadBoxConfig, type StartRequest } from '../../../app/box/options/options.ts';
@@ -147,4 +150,19 @@ test.each([
 test('warns about optional TLS, unless the mail relay is on loopback', () => {
   expect(warnedSettings(['--smtp', 'relay.example.org', '--smtp-tls-optional'])).toEqual(['--smtp-tls-optional']);
   expect(warnedSettings(['--smtp', 'localhost', '--smtp-tls-optional'])).toEqual([]);
+});
+
+const [PEM = ''] = rootCertificates;
+
+test.each([
+  ['PEM', false, PEM],
+  ['DER', true, new X509Certificate(PEM).raw],
+  ['UTF-16', true, Buffer.from(`\uFEFF${PEM}`, 'utf16le')],
+])('a CA file in %s causes a warning: %s', (_format, warns, content) => {
+  const file = join(tempDir(), 'ca');
+  writeFileSync(file, content);
+  // Node reads the variable at its start.
+  const program = "require('./app/box/start-warnings.ts').hostWarnings().join()";
+  const printed = execFileSync(process.execPath, ['--print', program], { env: { NODE_EXTRA_CA_CERTS: file } });
+  expect(printed.includes(`${file}, from which no PEM certificate could be read`)).toBe(warns);
 });

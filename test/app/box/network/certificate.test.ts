@@ -6,6 +6,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { rootCertificates } from 'node:tls';
 import { beforeEach, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
 import { futureCertificateWarning, openCertificate } from '../../../../app/box/network/certificate.ts';
@@ -98,6 +99,12 @@ test('child processes inherit NODE_EXTRA_CA_CERTS, and explain an untrusted cert
   expect(await sendWithExtraCa('')).toBe(
     `the mail transport failed: the certificate of 127.0.0.1:${port} is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file (SELF_SIGNED_CERT_IN_CHAIN)`,
   );
+  const derFile = join(folder, 'exported.cer');
+  writeFileSync(derFile, new X509Certificate(readFileSync(authorityFile)).raw);
+  expect(await sendWithExtraCa(derFile)).toMatch(/names .*exported\.cer, from which no PEM certificate .* -inform DER/);
+  const otherFile = join(folder, 'other.pem');
+  writeFileSync(otherFile, rootCertificates[0] ?? '');
+  expect(await sendWithExtraCa(otherFile)).toContain(`add the CA certificate to ${otherFile}`);
   await new Promise<void>((resolve) => server.close(() => resolve()));
 });
 
