@@ -11,6 +11,7 @@ import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
 import { toStartFailure } from '../../../../app/box/start-errors.ts';
 import { encryptSecrets } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../../../app/services/dbwriter/keyring.ts';
+import { explainWriteError } from '../../../../app/storage/sqlite-errors.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 
@@ -191,6 +192,12 @@ describe('with accounts in Cassandra', () => {
   test('a start without --store cassandra warns that the accounts are not used', async () => {
     expect(await start()).toEqual([expect.stringContaining('only used with the store cassandra')]);
   });
+});
+
+test('a file system without memory maps is not reported as a full disk', () => {
+  // This is what SQLite throws on mergerfs with cache.files=off.
+  const error = Object.assign(new Error('disk I/O error'), { errcode: 5386 });
+  expect(toStartFailure(explainWriteError(error, '/data/records.sqlite'))?.message).toMatch(/mmap.*cache\.files/);
 });
 
 test('a full disk exits with 75, so that the supervisor tries again', () => {
