@@ -169,7 +169,7 @@ function formatOutcome({ name, copy, present, setAside, replaced }: Choice & Out
     const undo = copy.problem === null ? ', which `picl-idp restore` still accepts' : '';
     return [`${present.file} was left as it is. The copy is now ${setAside}${undo}.`];
   }
-  const lines = [`${present.file} is now the copy, unchanged. No user has to sign in again.`];
+  const lines = [`${present.file} is now the copy, unchanged: no session was revoked.`];
   if (replaced === null) return lines;
   lines.push(describeReplaced(replaced));
   if ((present.lastWriteAt ?? '') > (copy.lastWriteAt ?? ''))
