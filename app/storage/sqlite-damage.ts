@@ -18,7 +18,7 @@ const LOG_INDEX = { words: 25, version: 0, committedFrames: 4, checkpointedFrame
 const LOG_INDEX_VERSION = 3_007_000;
 
 export const DAMAGE_FIX =
-  'Stop the server, and run `picl-idp restore BACKUP`, or move its files to another folder and copy the database back';
+  'Stop the server. Then run `picl-idp restore BACKUP`, or move the database with its -wal and -shm files to another folder and copy the original back';
 
 /**
  * Checks the headers of a database's files. SQLite would silently ignore a lost write-ahead log, and with it
@@ -37,7 +37,7 @@ export async function findLostLog(file: string): Promise<string | undefined> {
   const index = `${path}-shm`;
   // Read the index first. SQLite flushes the log's header before the index counts any frame.
   if (!(await hasPendingFrames(index)) || (await startsWith(log, LOG_MAGIC))) return undefined;
-  return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server, and move ${index} and any such log to another folder`;
+  return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server, and move ${index} and the log, if it exists, to another folder`;
 }
 
 /**

@@ -52,7 +52,7 @@ export async function listArchives(folder: string): Promise<Listing> {
       const { code } = error as NodeJS.ErrnoException;
       const date = BACKUP_NAME.exec(name)?.[1];
       const isRefused = error instanceof BackupRefused;
-      // Only a file that was read can be known to be unrelated. A loop of links leads to no file at all.
+      // A file is certainly no backup only if it was read and has no manifest, or if it is a loop of symbolic links.
       const isUnrelated = (isRefused && manifestText === undefined) || code === 'ELOOP';
       if (isUnrelated && date === undefined) continue;
       unreadable.push({ file, date, code, reason: isRefused ? explain(error) : describeFileError(error, file) });

@@ -35,7 +35,8 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
     throw new ConfigError([`BOX_BACKUPS: ${path} leads into the data folder through a link; choose another folder`]);
   const { log } = output;
   let findLost = (): readonly string[] => [];
-  // The command sees only a rescued copy, which a service saves up to a second late, and never without users.
+  // `picl-idp backup` notices a lost database only by its rescued copy. That copy can be a second late, and a database
+  // without users gets none.
   const refuseLostDatabases = () => {
     const lost = findLost();
     if (lost.length > 0) throw new Error(`${lost.join(', ')}: deleted or replaced while in use; see the server's log`);

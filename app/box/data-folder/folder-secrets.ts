@@ -14,7 +14,7 @@ import { createKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts
 import { createKeySet, keySetSchema } from '../../services/keysigner/key-set.ts';
 
 export const RESTORE_HINT =
-  'Run `picl-idp restore BACKUP`, or move any such file aside and copy the original back; docs/self-hosting/data-folder.md says what to do without a backup';
+  'Run `picl-idp restore BACKUP`, or move the present file, if any, to another folder and copy the original back; docs/self-hosting/data-folder.md says what to do without a backup';
 
 interface FolderSecret {
   readonly file: string;

@@ -65,7 +65,7 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
 
 function checkPathPrefixes(value: BoxConfig, report: ReportIssue): void {
   const pathOf = (url = '') => URL.parse(url)?.pathname ?? '';
-  // The router takes it for a wildcard.
+  // The router treats * as a wildcard.
   for (const name of ['BOX_PUBLIC_URL', 'BOX_TOKEN_URL', 'BOX_STORAGE_URL'] as const)
     if (pathOf(value[name]).includes('*')) report(name, 'a URL without * in its path');
   // The other services also respond at the root, so any path works for them behind a proxy that strips it.

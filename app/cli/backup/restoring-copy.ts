@@ -77,7 +77,7 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
       if (process.stdin.isTTY && options.yes !== true && !(await askYesNo(question)))
         throw new Error('nothing was changed');
     };
-    const outcome = options.setAside ? await setAside(choice, confirm) : await install(choice, staging, confirm);
+    const outcome = options.setAside ? await setCopyAside(choice, confirm) : await install(choice, staging, confirm);
     return { ...choice, ...outcome };
   };
   const result = await withLockedFolder(folder, () => {
@@ -86,8 +86,9 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
   }).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
   const { refusal } = adviseOnCopies(folder);
   const warnings = refusal === undefined ? [] : [refusal];
-  const { reported: _, folder: data, name: database, ...fields } = result;
-  if (options.json) output.log(JSON.stringify({ data, database, ...fields, warnings }));
+  const { name, copy, present, setAside, replaced } = result;
+  if (options.json)
+    output.log(JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings }));
   else for (const line of [...formatOutcome(result), ...warnings]) output.log(line);
 }
 
@@ -109,7 +110,7 @@ async function compare(file: string, { folder, staging }: Record<'folder' | 'sta
 
 type Confirm = (question: string) => Promise<void>;
 
-async function setAside({ folder, copy, reported }: Choice, confirm: Confirm): Promise<Outcome> {
+async function setCopyAside({ folder, copy, reported }: Choice, confirm: Confirm): Promise<Outcome> {
   if (reported === undefined)
     throw new Error(`${copy.file} need not be set aside, because a server on ${folder} ignores it: check --data`);
   const target = setAsidePath(reported);
