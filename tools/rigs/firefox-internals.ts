@@ -1,5 +1,6 @@
 /** Runs privileged (chrome-scope) code in Firefox, to inspect and control its account and Sync state. */
 
+import { X509Certificate } from 'node:crypto';
 import type { Browser } from 'puppeteer-core';
 
 /** The signed-in user as Firefox stores it. */
@@ -61,6 +62,11 @@ interface FirefoxModules {
 }
 declare const ChromeUtils: { importESModule<Name extends keyof FirefoxModules>(name: Name): FirefoxModules[Name] };
 declare const Services: { prefs: { getStringPref(name: string, otherwise: string): string } };
+declare const Cc: Record<
+  string,
+  { getService(type: unknown): { addCertFromBase64(der: string, trust: string): void } }
+>;
+declare const Ci: { nsIX509CertDB: unknown };
 declare const gSync: { disconnect(how: { confirm: boolean }): Promise<boolean> };
 declare const openPreferences: (pane: string) => Promise<void>;
 declare const gBrowser: { selectedBrowser: { contentDocument: Document | null } };
@@ -93,6 +99,8 @@ export interface FirefoxInternals {
   renameBookmark(bookmark: Bookmark): Promise<void>;
   /** Returns the 100 most recent bookmarks. */
   bookmarks(): Promise<readonly Bookmark[]>;
+  /** Trusts a CA for websites, as the import dialog does. */
+  importCa(pem: string): Promise<void>;
   /** Opens the Sync settings and clicks the sign-in button. */
   pressSignIn(): Promise<void>;
 }
@@ -118,8 +126,13 @@ export function internalsOf(browser: Browser): FirefoxInternals {
     addBookmark: (bookmark) => run(insertBookmark, bookmark),
     renameBookmark: (bookmark) => run(changeTitle, bookmark),
     bookmarks: () => run(readBookmarks),
+    importCa: (pem) => run(importCa, new X509Certificate(pem).raw.toString('base64')),
     pressSignIn: () => run(pressSignIn),
   };
+}
+
+function importCa(derBase64: string): void {
+  Cc['@mozilla.org/security/x509certdb;1']?.getService(Ci.nsIX509CertDB).addCertFromBase64(derBase64, 'C,,');
 }
 
 async function readUser(): Promise<SignedInUser | undefined> {

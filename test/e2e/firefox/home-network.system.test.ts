@@ -1,6 +1,5 @@
 /** Follows the home network guide's steps for a private CA, with the Caddyfile of Compose and real Firefox. */
 
-import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
@@ -12,25 +11,14 @@ import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(300_000);
 
-declare const Cc: Record<
-  string,
-  { getService(type: unknown): { addCertFromBase64(der: string, trust: string): void } }
->;
-declare const Ci: { nsIX509CertDB: unknown };
-
 const NAME = 'sync.home.arpa';
 const PUBLIC_URL = `https://${NAME}`;
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
 const GUIDE = readFileSync('docs/self-hosting/home-network.md', 'utf8');
 
-/** Runs inside Firefox, and trusts the CA for websites, as the import dialog does. */
-function importCa(der: string): void {
-  Cc['@mozilla.org/security/x509certdb;1']?.getService(Ci.nsIX509CertDB).addCertFromBase64(der, 'C,,');
-}
-
 /** @returns the CA certificate, from where the guide copies it */
-async function startCaddy(network: PrivateNetwork): Promise<X509Certificate> {
+async function startCaddy(network: PrivateNetwork): Promise<string> {
   const folder = tempDir();
   const [, addedLine] = /Add the line `(.+?)`/.exec(GUIDE) ?? [];
   const [, caPath = ''] = /docker compose cp caddy:\/data\/(\S+)/.exec(GUIDE) ?? [];
@@ -42,7 +30,7 @@ async function startCaddy(network: PrivateNetwork): Promise<X509Certificate> {
     ready: /certificate obtained successfully/,
     variables: { DOMAIN: NAME, HOME: folder, XDG_DATA_HOME: folder, XDG_CONFIG_HOME: folder },
   });
-  return new X509Certificate(readFileSync(join(folder, caPath)));
+  return readFileSync(join(folder, caPath), 'utf8');
 }
 
 (hasFirefox() ? describe : describe.skip)("a server behind Caddy's own CA", () => {
@@ -62,7 +50,7 @@ async function startCaddy(network: PrivateNetwork): Promise<X509Certificate> {
     const page = await first.browser.newPage();
     await expect(page.goto(PUBLIC_URL)).rejects.toThrow(/UNKNOWN_ISSUER/);
 
-    for (const firefox of [first, second]) await firefox.run(importCa, ca.raw.toString('base64'));
+    for (const firefox of [first, second]) await firefox.importCa(ca);
     await inviteUser(box, first, ANA);
     await first.addBookmark(BOOKMARK);
     for (const firefox of [first, second]) {

@@ -12,12 +12,7 @@ import { dataOf } from '../../../app/services/syncstorage/support/firefox-data.t
 
 export type FirefoxAction = keyof typeof actions;
 
-interface CertificateDatabase {
-  addCertFromBase64(certificate: string, trust: string): unknown;
-}
 declare const ChromeUtils: { importESModule(name: string): { Weave: { Service: { clusterURL: string } } } };
-declare const Ci: Readonly<Record<string, object>>;
-declare const Cc: Readonly<Record<string, { getService(type: object | undefined): CertificateDatabase }>>;
 
 const [accountsUrl = '', preferencesJson = '{}'] = process.argv.slice(2);
 const preferences = {
@@ -54,7 +49,7 @@ const actions = {
 };
 
 try {
-  await firefox.run(trustCa, readRehearsalCa());
+  await firefox.importCa(readRehearsalCa());
   for await (const line of createInterface({ input: process.stdin })) {
     const [action, first, second] = JSON.parse(line) as [FirefoxAction, string, string];
     try {
@@ -67,15 +62,10 @@ try {
   await firefox.stop();
 }
 
-/** Returns the last certificate of the sandbox's CA bundle, in base64. */
+/** Returns the last certificate of the sandbox's CA bundle, as PEM. */
 function readRehearsalCa(): string {
   const bundle = readFileSync(String(process.env['NODE_EXTRA_CA_CERTS']), 'utf8');
-  return bundle.slice(bundle.lastIndexOf('-----BEGIN')).replace(/-----[A-Z ]+-----|\s/g, '');
-}
-
-/** Runs inside Firefox, which ignores the system's CAs. */
-function trustCa(certificate: string): void {
-  Cc['@mozilla.org/security/x509certdb;1']?.getService(Ci['nsIX509CertDB']).addCertFromBase64(certificate, 'C,,');
+  return bundle.slice(bundle.lastIndexOf('-----BEGIN'));
 }
 
 /** Runs inside Firefox. */
