@@ -19,6 +19,8 @@ services:
       DOMAIN: ":8080"
       # Docker relays your proxy's connections from a private address, unless it runs on another host.
       TRUSTED_PROXIES: private_ranges ${PROXY_ADDRESS:-}
+      # Docker gives every container the host's outbound proxy, which must not receive the decrypted requests.
+      NO_PROXY: picl-idp
     ports:
       - "${LISTEN:-127.0.0.1:8080}:8080"
     volumes:
@@ -26,9 +28,14 @@ services:
     read_only: true
     tmpfs: [/config, /data]
     cap_drop: [ALL]
-    # The image's binary has this capability, and does not start without it.
-    cap_add: [NET_BIND_SERVICE]
+    # The image's binary does not start without NET_BIND_SERVICE.
+    # Without DAC_READ_SEARCH, root cannot read a Caddyfile that is private to the clone's owner.
+    cap_add: [NET_BIND_SERVICE, DAC_READ_SEARCH]
     security_opt: ["no-new-privileges:true"]
+    # Makes `up --wait` fail if Caddy cannot start.
+    healthcheck:
+      test: [CMD, nc, -z, 127.0.0.1, "8080"]
+      interval: 10s
     restart: unless-stopped
     logging:
       driver: json-file

@@ -7,8 +7,10 @@ services:
     command: >-
       start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server}
       ${OPTIONS:---no-mail --sign-up closed}
-    # These are passed on from .env or the shell, if they are set.
     environment:
+      # `backup -` copies the databases to this folder. In /tmp, the copy would count as the container's memory.
+      TMPDIR: /data
+      # The others are passed on from .env or the shell, if they are set.
       NODE_EXTRA_CA_CERTS:
       HTTPS_PROXY:
       HTTP_PROXY:
@@ -37,6 +39,8 @@ services:
       DOMAIN: ${DOMAIN}
       # The address ranges of a CDN in front of Caddy.
       TRUSTED_PROXIES: ${TRUSTED_PROXIES:-}
+      # Docker gives every container the host's outbound proxy, which must not receive the decrypted requests.
+      NO_PROXY: picl-idp
     ports:
       - "80:80"
       - "443:443"
@@ -51,8 +55,13 @@ services:
     tmpfs:
       - /config
     cap_drop: [ALL]
-    cap_add: [NET_BIND_SERVICE]
+    # Without DAC_READ_SEARCH, root cannot read a Caddyfile that is private to the clone's owner.
+    cap_add: [NET_BIND_SERVICE, DAC_READ_SEARCH]
     security_opt: ["no-new-privileges:true"]
+    # Makes `up --wait` fail if Caddy cannot start.
+    healthcheck:
+      test: [CMD, nc, -z, 127.0.0.1, "443"]
+      interval: 10s
     restart: unless-stopped
     logging:
       driver: json-file
@@ -64,7 +73,7 @@ networks:
     enable_ipv6: true
     ipam:
       config:
-        - subnet: fd6b:1c3e:52a7::/64
+        - subnet: ${IPV6_SUBNET:-fd6b:1c3e:52a7::/64}
 
 volumes:
   data:
