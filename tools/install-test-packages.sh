@@ -4,14 +4,13 @@
 set -euo pipefail
 
 packages=(
-  buildah # builds the container image without a Docker engine
   caddy # terminates HTTPS on the dev instance
   chromium # the pages are tested in a real browser
   chromium-headless-shell # headless build, which halves the time of the page tests
   dbus-daemon # networkctl reaches the systemd-networkd of a test through it
-  docker-compose # validates compose.yaml
   firefox-esr # end-to-end sign-in and sync tests
   iproute2 # network namespaces for Cassandra nodes and for tests that bind the HTTP ports
+  iptables # Docker publishes ports with it
   maven # downloads Cassandra, which Debian does not package
   nginx # the container is tested behind an existing proxy
   ntfs-3g # backups are tested on a file system without Unix modes
@@ -28,10 +27,11 @@ packages=(
   systemd-container # runs instances as containers
   util-linux # namespaces, disks and locks for the containers
 )
-# Emulators are large, so only the parts that use them install them.
+# Only the parts that use these install them.
 for part in "$@"; do
   case $part in
   arm64) packages+=(qemu-user libc6-arm64-cross libstdc++6-arm64-cross golang-go) ;;
+  docker) packages+=(restic sudo) ;;
   vm-*) packages+=(qemu-system-x86 dnsmasq-base e2fsprogs) ;;
   esac
 done
@@ -70,6 +70,10 @@ if python3 tools/moto/server.py "$PWD/.cache/moto-$moto" "$moto" </dev/null >/de
   chown --recursive --reference=package.json ".cache/moto-$moto"* ".cache/awscli-$awscli"*
 else
   echo "could not set up moto or the AWS CLI: the first test that needs it tries again" >&2
+fi
+
+if [[ " $* " =~ \ (container|docker)\  ]]; then
+  tools/unpack-docker.sh || echo "could not download Docker: the first test that needs it tries again" >&2
 fi
 
 # The log agent's packages are only unpacked. Installing them would change this host's logging.

@@ -16,7 +16,7 @@ jobs:
   test:
     uses: ./.github/workflows/parts.yml
     with:
-      arguments: default container damage
+      arguments: default docker damage
 
   image:
     needs: test

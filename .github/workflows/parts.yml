@@ -57,8 +57,9 @@ jobs:
     timeout-minutes: ${{ matrix.timeoutMinutes }}
     container:
       # The tests need Debian's browsers, and create network namespaces and mounts.
+      # With cgroup v2, their Docker engine can create cgroups only below the host's root.
       image: node:24-bookworm
-      options: --privileged --init --shm-size=4g
+      options: --privileged --init --shm-size=4g --cgroupns=host
     steps:
       - uses: actions/checkout@v5
         with:

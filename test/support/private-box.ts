@@ -35,7 +35,7 @@ export async function startPrivateBox(network: PrivateNetwork, options: PrivateB
 
 /** Invites a user, who chooses the password in Firefox. */
 export async function inviteUser(
-  box: PrivateBox,
+  box: Pick<PrivateBox, 'piclIdp'>,
   firefox: TestFirefox,
   { email, password }: { readonly email: string; readonly password: string },
 ): Promise<void> {

@@ -15,6 +15,13 @@ const CASSANDRA = [
   'cli/cassandra/{*,cluster/**}',
 ];
 const DEPLOYMENT = ['{lib,regions}/**', 'app/host/**', 'cli/deploy/**', 'tools/{moto/**,rehearse/**,rehearse.ts}'];
+const CONTAINER = [
+  '{Dockerfile,.dockerignore,Caddyfile,LICENSE,compose*.yaml}',
+  'app/{box,cli,platform}/**',
+  'cli/{project,release}/**',
+  // The tests run the commands of these pages.
+  'docs/self-hosting/*.md',
+];
 const FIRST_BOOT = ['lib/{image,machine}/**', 'app/host/{boot,units}/**', 'tools/rehearse/{images,instances,vm}/**'];
 
 const DEFAULT = {
@@ -22,14 +29,7 @@ const DEFAULT = {
   plain: { timeoutMinutes: 30, triggers: ['**'] },
   slow: { timeoutMinutes: 30, triggers: [...PRODUCT, 'docs/**', 'README.md', 'cdk.json', 'tools/{*,ci/**}'] },
   system: { timeoutMinutes: 60, triggers: [...PRODUCT, 'client-dist/**', 'cdk.json', 'tsconfig.client.json'] },
-  container: {
-    timeoutMinutes: 30,
-    triggers: [
-      '{Dockerfile,.dockerignore,Caddyfile,LICENSE,compose*.yaml}',
-      'app/{box,cli,platform}/**',
-      'cli/{project,release}/**',
-    ],
-  },
+  container: { timeoutMinutes: 30, triggers: CONTAINER },
   'cassandra-core': {
     timeoutMinutes: 30,
     triggers: [...CASSANDRA, 'app/domain/**', 'app/services/dbwriter/**', 'tools/prove/**'],
@@ -65,6 +65,7 @@ const FULL = {
       'app/services/syncstorage/store/**',
     ],
   },
+  docker: { timeoutMinutes: 60, triggers: [...CONTAINER, '.gitignore'] },
   convergence: {
     timeoutMinutes: 75,
     triggers: ['app/services/{syncstorage,tokenserver}/**'],

@@ -84,6 +84,7 @@ const PART_EXCEPTIONS = {
     damage: ['test/app/box/damage/**'],
     convergence: ['test/e2e/firefox/convergence/**'],
     container: ['test/e2e/container/**'],
+    docker: ['test/e2e/docker/**'],
     package: ['test/e2e/package/{cdk-app,cdk-deploy,oldest-node,tarball}.system.test.ts'],
     // These test the AWS emulation, or deploy whole environments to it.
     rehearsal: [
@@ -175,12 +176,13 @@ function partOf(path) {
 }
 
 /**
- * Whether the part `newest-firefox` repeats a test file. The file's own part uses Debian's ESR.
+ * Whether the part `newest-firefox` repeats a test file. The file's own part uses Debian's ESR. The part `docker` is left
+ * out, because it downloads packages, and `newest-firefox` has no network.
  * @param {string} path
  * @param {string} text the file's content
  */
 function drivesFirefox(path, text) {
-  return laneOf(path) === 'system' && text.includes('hasFirefox()');
+  return laneOf(path) === 'system' && partOf(path) !== 'docker' && text.includes('hasFirefox()');
 }
 
 module.exports = { PART_EXCEPTIONS, NOT_QUICK, SUFFIXED_LANES, drivesFirefox, laneOf, partOf };

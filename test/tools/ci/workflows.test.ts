@@ -40,11 +40,9 @@ test('a pull request runs the parts that it needs, and a push the default parts'
   expect(jobsOf('ci.yml')['test']).toContain("== 'pull_request' && 'changed HEAD^1' || 'default'");
 });
 
-test('a tag publishes only after the default parts, container and damage have passed', () => {
+test('a tag publishes only after the default parts, docker and damage have passed', () => {
   const { test: tests, ...publishing } = jobsOf('image.yml');
-  expect(tests).toContain(
-    'uses: ./.github/workflows/parts.yml\n    with:\n      arguments: default container damage\n',
-  );
+  expect(tests).toContain('uses: ./.github/workflows/parts.yml\n    with:\n      arguments: default docker damage\n');
   const needs = Object.entries(publishing).map(([name, text]) => [name, /^ {4}needs: (.*)/m.exec(text)?.[1]]);
   expect(Object.fromEntries(needs)).toEqual({ image: 'test', archive: 'image' });
   // A condition such as always() would run a job after a failure.

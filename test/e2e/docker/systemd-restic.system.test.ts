@@ -1,0 +1,52 @@
+/** Follows the restic recipe for systemd. The test starts the unit's command itself, because the host has no systemd. */
+
+import { execFileSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, jest, test } from '@jest/globals';
+import { codeBlocks } from '../../support/docker/guides.ts';
+import { startDockerHost } from '../../support/docker/host.ts';
+import { scheduleResticCopy } from '../../support/docker/restic.ts';
+import { eventually } from '../../support/until.ts';
+
+jest.setTimeout(900_000);
+
+const UNIT = '/etc/systemd/system/picl-idp.service';
+const CADDYFILE = '/etc/caddy/Caddyfile';
+const AS_SERVICE_USER = 'sudo -iu picl-idp';
+/** `enable --now` runs the unit's command. */
+const SYSTEMCTL = `#!/bin/sh
+[ "$2" = --now ] || exit 0
+${AS_SERVICE_USER} $(sed -n 's/^ExecStart=//p' ${UNIT}) >/run/picl-idp.log 2>&1 &
+echo $! >/run/picl-idp.pid`;
+
+test('with systemd, the restic recipe brings the settings and the accounts back to a new host', async () => {
+  await using host = await startDockerHost(26);
+  const [install = '', unit = '', caddyfile = ''] = codeBlocks('self-hosting.md', 'With systemd');
+  const release = execFileSync('npm', ['run', '--silent', 'release', '--', '--archive', '--json'], {
+    encoding: 'utf8',
+  });
+  cpSync(JSON.parse(release).archiveFile, join(host.home, 'picl-idp-VERSION.tar.gz'));
+  await host.writeFile('/usr/local/bin/systemctl', SYSTEMCTL);
+  await host.run('chmod +x /usr/local/bin/systemctl');
+  const becomesHealthy = () => eventually(() => host.run('curl -sS --fail http://127.0.0.1:9000/__heartbeat__'));
+
+  await host.run(install);
+  await host.writeFile(UNIT, unit);
+  await host.writeFile(CADDYFILE, caddyfile);
+  await host.run('systemctl enable --now picl-idp');
+  await becomesHealthy();
+  await host.run(`${AS_SERVICE_USER} picl-idp accounts invite ana@example.org`);
+  await host.run(`${AS_SERVICE_USER} picl-idp backup backups/picl-idp-manual.tar.gz`);
+  await scheduleResticCopy(host, 'systemd');
+  const settings = await host.run(`cat ${UNIT} ${CADDYFILE}`);
+
+  await host.run('kill "$(cat /run/picl-idp.pid)"');
+  await eventually(() => host.run('userdel picl-idp'));
+  await host.run(`rm -r /home/picl-idp /opt/picl-idp /usr/local/bin/picl-idp .cache/restic ${UNIT} ${CADDYFILE}`);
+  await host.run(install);
+  await host.run(codeBlocks('off-site-copy.md', 'Restore on a new host')[1] ?? '');
+  await becomesHealthy();
+  expect(await host.run(`cat ${UNIT} ${CADDYFILE}`)).toBe(settings);
+  expect(await host.run(`${AS_SERVICE_USER} picl-idp accounts list`)).toMatch(/^ana@example\.org /m);
+});
