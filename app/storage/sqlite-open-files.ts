@@ -4,10 +4,11 @@
  */
 
 import { existsSync, rmSync, statSync } from 'node:fs';
-import type { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import { describeFileError } from '../platform/file-errors.ts';
 import type { Log } from '../platform/log.ts';
 import { DatabaseUnwritable } from './sqlite-errors.ts';
+import { followOpenLog } from './sqlite-open-log.ts';
 import { checkpoint, clearPath, type Rescue, saveCopy } from './sqlite-rescue.ts';
 import { describePendingCopy, findPendingCopy } from './sqlite-rescued-copies.ts';
 
@@ -41,7 +42,7 @@ interface OpenFile {
   readonly ino: bigint;
 }
 
-/** Watches the files until the connection closes. It never opens them, as closing one would release SQLite's locks. */
+/** Watches the files until the connection closes. It opens only the log, as closing another would release SQLite's locks. */
 export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false, log }: WatchOptions): OpenFiles {
   const location = database.location();
   const closeDatabase = () => {
@@ -50,16 +51,27 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
   if (location === null) return { check: () => undefined, problem: () => undefined, close: closeDatabase };
   // The first read opens the log and the index.
   database.exec('PRAGMA schema_version');
+  const logPath = `${location}-wal`;
+  const sideFiles = [logPath, `${location}-shm`];
   // The database is compared last, so that a folder that is swapped meanwhile does not look like a lost log.
-  const findLost = trackFiles([`${location}-wal`, `${location}-shm`, file]);
+  const findLost = trackFiles([...sideFiles, file]);
+  const findMoved = trackFiles([location]);
+  const isMoved = () => findMoved().length > 0;
+  let openLog = readOnly || !existsSync(logPath) ? undefined : followOpenLog(database, logPath);
+  /** Final, because the connection cannot get its own log back. */
+  let isLogOverwritten = false;
   // A service that restarts inside a running box opens the replacement, and must not write to it either.
   const earlierCopy = readOnly ? undefined : findPendingCopy(file);
   let problem: DatabaseUnwritable | undefined;
   /** One copy is enough, because the connection is read-only from then on. */
   let copy: Rescue | undefined;
 
+  const isLogOwn = () => {
+    isLogOverwritten ||= openLog?.isOwn() === false;
+    return !isLogOverwritten;
+  };
   const copyOnce = () => {
-    copy ??= saveCopy(database, file);
+    copy ??= saveCopy(database, file, isLogOwn);
     return copy.advice;
   };
   /** Once the database is complete again, later writes would make the copy stale. */
@@ -67,37 +79,57 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
     if (copy?.path !== undefined) rmSync(copy.path, { force: true });
     copy = undefined;
   };
-  const abandonDatabase = () => {
-    const advice = copyOnce();
-    // The next start would apply the open log to the replacement, and corrupt it. Without a copy the log must stay,
-    // because the replacement may be a copy of this very database, which needs it.
-    if (copy?.isSafe === true) checkpoint(database);
-    return advice;
+  /** The next start would apply the open log to the replacement, and corrupt it. @returns a sentence for the operator */
+  const moveLogAside = () => {
+    try {
+      // If only a link has changed, the log is still beside its own database.
+      if (isMoved() && isLogOwn())
+        for (const path of sideFiles) if (!findLost().includes(path)) openLog?.moveAside(path);
+    } catch (error) {
+      return `Move ${sideFiles.join(' and ')} to another folder before the next start, because the server cannot: ${describeFileError(error, logPath)}. `;
+    }
+    const movedLog = openLog?.moved.get(logPath);
+    if (movedLog === undefined || !statSync(movedLog, STAT_OPTIONS)?.size) return '';
+    return `Its write-ahead log is now ${movedLog}, and belongs to the original only. `;
   };
+  /** The log goes first, because the process may be killed during the copy. */
+  const abandonDatabase = () => moveLogAside() + copyOnce();
   /** Saves what can be saved. @returns what the operator must do */
   const rescue = (lost: readonly string[]) => {
     if (readOnly) return "Follow the dbwriter's advice in this log, or restart the server if there is none";
-    if (lost.includes(file)) return abandonDatabase();
-    if (!checkpoint(database))
+    if (lost.includes(file) || isLogOverwritten) return abandonDatabase();
+    const isSaved = checkpoint(database);
+    openLog?.note();
+    if (!isSaved)
       return `The latest writes are not yet saved in ${file}, because of another program or a disk error. ${copyOnce()}`;
     if (findLost().includes(file)) return abandonDatabase();
     for (const path of lost) clearPath(path);
     discardCopy();
     return `All earlier writes are saved in ${file}: restart the server`;
   };
-  const inspect = () => {
+  /** Lists what another program has deleted or replaced. Once the original is back, so is its log. */
+  const findChanged = () => {
+    if (isLogOverwritten) return [file];
+    if (openLog === undefined || problem === undefined) return findLost();
+    if (!isMoved() && isLogOwn()) openLog.moveBack();
+    const lost = isLogOverwritten ? [file] : findLost();
+    return lost.includes(file) ? lost.filter((path) => !openLog?.moved.has(path)) : lost;
+  };
+  const inspect = (notesLog: boolean) => {
     try {
       if (earlierCopy !== undefined) return describePendingCopy(file, earlierCopy);
-      const lost = findLost();
+      const lost = findChanged();
       if (lost.length > 0) return `${lost.join(', ')}: deleted or replaced while in use. ${rescue(lost)}`;
+      if (notesLog || openLog?.wasEmpty()) openLog?.note(() => !isMoved());
       discardCopy();
       return undefined;
     } catch (error) {
       return `${file} cannot be used: ${describeFileError(error, file)}`;
     }
   };
-  const compare = () => {
-    const message = inspect();
+  /** Only the timer notes a log that has content, so that commits do not pay for it. */
+  const compare = (notesLog = false) => {
+    const message = inspect(notesLog);
     if (message === problem?.message) return;
     problem = message === undefined ? undefined : new DatabaseUnwritable(message, { outcomeUnknown: true });
     if (readOnly) return;
@@ -106,9 +138,10 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
     else log?.error({ reason: problem.message }, 'a database accepts no more writes');
   };
 
+  if (earlierCopy !== undefined) compare();
   const timer = setInterval(() => {
     if (!database.isOpen) clearInterval(timer);
-    else if (!database.isTransaction) compare();
+    else if (!database.isTransaction) compare(true);
   }, CHECK_EVERY_MS).unref();
   return {
     check: () => {
@@ -122,9 +155,24 @@ export function watchOpenFiles(database: DatabaseSync, { file, readOnly = false,
         if (!isCopySaved) discardCopy();
         compare();
       }
+      // The last connection to close applies the log and deletes it, unless it is read-only or its database has moved.
+      using _reader = database.isOpen && isLogOverwritten && !isMoved() ? tryToRead(location) : undefined;
       closeDatabase();
+      openLog?.close();
+      openLog = undefined;
     },
   };
+}
+
+/** @returns a connection that holds a shared lock, even if it has found the database damaged */
+function tryToRead(file: string): DatabaseSync {
+  const reader = new DatabaseSync(file, { readOnly: true });
+  try {
+    reader.exec('PRAGMA schema_version');
+  } catch {
+    // Only the lock matters.
+  }
+  return reader;
 }
 
 /** Remembers which files have these paths now. @returns a function that lists those since deleted or replaced */

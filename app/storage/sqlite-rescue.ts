@@ -10,9 +10,11 @@ import { INCOMPLETE_SUFFIX, newCopyPath } from './sqlite-rescued-copies.ts';
 
 /** A copy must leave room for the writes of the other database. */
 const SPARE_BYTES = 16_777_216;
+const OVERWRITTEN_ADVICE =
+  'Another program has overwritten its write-ahead log, so no complete copy can be saved. Let that program finish, and then restart the server, which prints how to go on';
 
 export interface Rescue {
-  /** The copy, or the empty file that records a failed attempt for backups and the next start. */
+  /** The copy, or the file that records a failed attempt for backups and the next start. */
   readonly path?: string | undefined;
   /** Whether all users' data is safe without the open files. */
   readonly isSafe: boolean;
@@ -22,17 +24,19 @@ export interface Rescue {
 /**
  * Writes a self-contained copy beside `file`, which is valid whatever files have taken the place of the open ones.
  * Blocks the event loop meanwhile, and leaves the connection read-only.
+ * @param isLogOwn asked after the copy. One that was read through another log may mix two databases, so it stays incomplete.
  */
-export function saveCopy(database: DatabaseSync, file: string): Rescue {
+export function saveCopy(database: DatabaseSync, file: string, isLogOwn: () => boolean): Rescue {
   let partial: string | undefined;
   try {
     // A server that started before its disk was mounted is empty, and must not put a copy beside the real data.
-    if (!hasUsers(database))
+    if (isLogOwn() && !hasUsers(database))
       return { isSafe: true, advice: 'The open database has no users, so no copy is saved: restart the server' };
     const path = newCopyPath(file);
     partial = createEmptyFile(path + INCOMPLETE_SUFFIX);
     checkRoom(database, dirname(path));
     vacuumInto(database, partial);
+    if (!isLogOwn()) return { path: partial, isSafe: false, advice: OVERWRITTEN_ADVICE };
     renameSync(partial, path);
     flushToDiskSync(dirname(path));
     return {
@@ -41,6 +45,7 @@ export function saveCopy(database: DatabaseSync, file: string): Rescue {
       advice: `A complete copy is saved as ${path}. Let any program that copies files finish, and then restart the server, which prints how to restore that copy or set it aside`,
     };
   } catch (error) {
+    if (!isLogOwn()) return { path: partial, isSafe: false, advice: OVERWRITTEN_ADVICE };
     return {
       path: partial,
       isSafe: false,

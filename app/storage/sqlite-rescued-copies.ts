@@ -21,7 +21,11 @@ export interface RescuedCopy {
 
 /** Returns a new name each time, because the copy of an earlier run may be the only one with its data. */
 export function newCopyPath(file: string): string {
-  return `${targetOf(file)}.rescued-${new Date().toISOString().replace(/[:.]/g, '-')}`;
+  return `${targetOf(file)}.rescued-${timeForName()}`;
+}
+
+export function timeForName(): string {
+  return new Date().toISOString().replace(/[:.]/g, '-');
 }
 
 export function setAsidePath({ path }: RescuedCopy): string {

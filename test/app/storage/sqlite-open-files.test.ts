@@ -1,10 +1,12 @@
 /** Both SQLite databases reject writes that the next start would not find, and wait for locks without blocking. */
 
+import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
   cpSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -98,6 +100,12 @@ describe.each([
     service = { ...service, close: async () => undefined };
   }
 
+  async function restart(): Promise<void> {
+    await stop();
+    service = open();
+    await eventually(service.ping);
+  }
+
   /** Puts the copy that the log names in place, and adds one row. */
   async function restartFromRescuedCopy(): Promise<void> {
     await stop();
@@ -145,14 +153,117 @@ describe.each([
     expect([2, 3]).toContain(await countAfterCrash());
   });
 
-  test('leave no log that a crash would apply to their replacement', async () => {
+  function replaceByOther(): void {
     {
       using other = new DatabaseSync(`${file}.other`);
       other.exec(`PRAGMA journal_mode = WAL; CREATE TABLE ${table} (id); INSERT INTO ${table} VALUES (1), (2), (3)`);
     }
     renameSync(`${file}.other`, file);
+  }
+
+  test('leave no log that a crash would apply to their replacement', async () => {
+    replaceByOther();
     await until('the copy', () => logged.includes('A complete copy is saved'));
     expect(await countAfterCrash()).toBe(3);
+  });
+
+  test('leave no log beside their replacement while another program reads them', async () => {
+    using backup = new DatabaseSync(file, { readOnly: true });
+    backup.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+    replaceByOther();
+    await until('the copy', () => logged.includes('A complete copy is saved'));
+    expect(await countAfterCrash()).toBe(3);
+  });
+
+  test('move their log aside before they copy, and keep it if the copy fails', async () => {
+    let namesDuringCopy: readonly string[] = [];
+    const { prepare } = DatabaseSync.prototype;
+    const spy = jest.spyOn(DatabaseSync.prototype, 'prepare').mockImplementation(function (this: DatabaseSync, sql) {
+      if (!sql.startsWith('VACUUM')) return prepare.call(this, sql);
+      namesDuringCopy = readdirSync(join(root, 'data'));
+      throw new Error('database or disk is full');
+    });
+    replaceByCopy(file);
+    await stop().finally(() => spy.mockRestore());
+    expect(namesDuringCopy).toContain('test.sqlite');
+    expect(namesDuringCopy).not.toContain('test.sqlite-wal');
+    const [, moved = ''] = /Its write-ahead log is now (\S+),/.exec(logged) ?? [];
+    renameSync(moved, `${file}-wal`);
+    expect(await countAfterCrash()).toBe(1);
+  });
+
+  test.each([
+    ['is their first since a restart', restart],
+    [
+      'starts their log again',
+      async () => {
+        using other = new DatabaseSync(file);
+        other.exec('PRAGMA wal_checkpoint(RESTART)');
+      },
+    ],
+  ])('recognize their log if the write that finds the replacement %s', async (_name, prepare) => {
+    await prepare();
+    replaceByOther();
+    expect(await service.write(2)).toBe(false);
+    expect(logged).toContain('A complete copy is saved');
+    expect(await countAfterCrash()).toBe(3);
+  });
+
+  test('resume with their log if the original is moved back', async () => {
+    using backup = new DatabaseSync(file, { readOnly: true });
+    backup.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+    renameSync(file, join(root, 'original'));
+    await until('the copy', () => logged.includes('A complete copy is saved'));
+    renameSync(join(root, 'original'), file);
+    await eventually(service.ping);
+    expect(await service.write(2)).toBe(true);
+    expect(readdirSync(join(root, 'data')).filter((name) => /moved|rescued/.test(name))).toEqual([]);
+    expect(await countAfterCrash()).toBe(2);
+  });
+
+  /** Takes a snapshot whose second row is only in its log, and lets the service go on to a third. */
+  async function takeSnapshot({ restarts }: { restarts: boolean }): Promise<void> {
+    expect(await service.write(2)).toBe(true);
+    execFileSync('cp', ['-r', join(root, 'data'), join(root, 'snapshot')]);
+    expect(await service.write(3)).toBe(true);
+    if (restarts) await restart();
+    // The service looks at its log once a second.
+    else await wait(1100);
+  }
+  const copySnapshotIn = () =>
+    execFileSync('sh', ['-ec', 'mv data/test.sqlite original; cp snapshot/test.sqlite* data'], { cwd: root });
+  const isSnapshotsLog = () => readFileSync(`${file}-wal`).equals(readFileSync(join(root, 'snapshot/test.sqlite-wal')));
+
+  test.each([
+    ['an earlier run', true],
+    ['this run', false],
+  ])('leave a log of %s alone that is copied into theirs, and call no copy complete', async (_name, restarts) => {
+    await takeSnapshot({ restarts });
+    copySnapshotIn();
+    await until('the check', () => logged.includes('deleted or replaced'));
+    await stop();
+    expect(isSnapshotsLog()).toBe(true);
+    expect(findRescuedCopies()).toEqual([expect.stringMatching(/\.partial$/)]);
+    expect(await countAfterCrash()).toBe(2);
+  });
+
+  test('do not apply a log that was copied into theirs to the original, even if that is moved back', async () => {
+    await takeSnapshot({ restarts: true });
+    copySnapshotIn();
+    await until('the check', () => logged.includes('deleted or replaced'));
+    const original = execFileSync('cat', [join(root, 'original')]);
+    renameSync(join(root, 'original'), file);
+    await expect(service.ping()).rejects.toThrow();
+    await stop();
+    expect([isSnapshotsLog(), readFileSync(file).equals(original)]).toEqual([true, true]);
+  });
+
+  test('commit nothing to the replacement right after a restart of their service', async () => {
+    for (const suffix of ['', '-wal', '-shm']) replaceByCopy(file + suffix);
+    await stop();
+    service = open();
+    expect(await service.write(2)).toBe(false);
+    expect(await countAfterCrash()).toBe(1);
   });
 
   test('accept no write after a restart of their service while a copy is pending', async () => {

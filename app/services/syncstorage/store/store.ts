@@ -19,7 +19,7 @@ import {
   checkUpload,
   sizeOfChanges,
 } from '../rules.ts';
-import { saveCurrentAddress } from './addresses.ts';
+import { readAddresses, saveCurrentAddress } from './addresses.ts';
 import { type Batches, createBatches } from './batches.ts';
 import { type Cleaner, createCleaner } from './cleaner.ts';
 import { createFlusher, type Flusher, type FlushFile } from './flusher.ts';
@@ -72,7 +72,7 @@ export function createSqliteStore(
 ): RecordStore & { readonly writer: StorageWriter; readonly openFiles: OpenFiles } {
   const openFiles = watchOpenFiles(database, { file, log });
   journalStatementsInMemory(database);
-  const addresses = saveCurrentAddress(database, address);
+  const addresses = openFiles.problem() === undefined ? saveCurrentAddress(database, address) : readAddresses(database);
   const writeLock = watchWriteLock(database);
   const writes = createWriteRunner({ file, openFiles, writeLock });
   const { flush, isFlushed, close } = createFlusher(database, openFiles, flushFile);

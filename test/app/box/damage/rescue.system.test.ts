@@ -117,6 +117,31 @@ test('real databases that are copied over those of an empty server survive its l
   expect(await downloadTab(await storageToken(), 'tab')).toBe('old');
 });
 
+test('accounts that are copied in with their log keep the user that only this log has', async () => {
+  const account = { email: 'ana@example.org', password: 'a password', preVerified: true };
+  await start();
+  await createAccountsClient({ url: box.accountsUrl }).createAccount(account);
+  cpSync(folder, join(root, 'snapshot'), { recursive: true });
+  await stop();
+  rmSync(folder, { recursive: true });
+  cpSync(join(root, 'snapshot/secrets'), join(folder, 'secrets'), { recursive: true });
+  await start();
+  await stop();
+  await start();
+  execFileSync('sh', ['-ec', 'mv data/accounts.sqlite original; cp snapshot/accounts.sqlite* data'], { cwd: root });
+  await untilLogged('deleted or replaced');
+  await stop();
+  const [log, copied] = ['data', 'snapshot'].map((name) => readFileSync(join(root, name, 'accounts.sqlite-wal')));
+  expect(log?.length).toBeGreaterThan(0);
+  expect(log).toEqual(copied);
+  // There is no copy if the server has moved its log aside between the two commands.
+  if (findCopies().length > 0) for (const line of await refusedStart()) runPrinted(line);
+  await start();
+  await expect(createAccountsClient({ url: box.accountsUrl }).createAccount(account)).rejects.toThrow(
+    /already exists/i,
+  );
+});
+
 test('a backup fails while a database without users is replaced', async () => {
   await start(['--admin', '--backups', join(root, 'backups')]);
   const admin = await signInAsAdmin(box, await revealToken(box));
