@@ -1,9 +1,12 @@
 /** Reads the users and the last write of a SQLite database, without changing any of its files. */
 
-import { chmodSync, constants, copyFileSync, existsSync, rmSync, statSync } from 'node:fs';
+import { accessSync, chmodSync, constants, copyFileSync, existsSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { BackupRefused } from '../../box/archive/manifest.ts';
-import { ACCOUNTS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
+import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
+import { ownerOf } from '../../domain/assignments/token-payload.ts';
+import { describeFileError } from '../../platform/file-errors.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { checkAccountsDatabase, checkRecordsDatabase } from './checking.ts';
 import { checkpointDatabase, immutableUri } from './databases.ts';
@@ -28,7 +31,7 @@ export interface DatabaseSummary {
   readonly users: number | null;
   /** The latest time in the users' data. The file's own time would only show when it was copied. */
   readonly lastWriteAt: string | null;
-  /** Why a server could not use the database. */
+  /** Why a server could not use the database, or why it could not be inspected. */
   readonly problem: string | null;
 }
 
@@ -42,10 +45,11 @@ interface InspectOptions {
 export async function inspectDatabase(file: string, { name, scratch }: InspectOptions): Promise<DatabaseSummary> {
   const unusable = (problem: string) => ({ file, users: null, lastWriteAt: null, problem });
   if (!existsSync(file)) return unusable('it is missing');
-  if ((await findLostLog(file)) !== undefined) return unusable('its write-ahead log is missing or damaged');
-  // SQLite reads a log only if it may write the log's index, so such a database is read from a copy.
-  const needsCopy = hasLog(file);
   try {
+    accessSync(file, constants.R_OK);
+    if ((await findLostLog(file)) !== undefined) return unusable('its write-ahead log is missing or damaged');
+    // SQLite reads a log only if it may write the log's index, so such a database is read from a copy.
+    const needsCopy = hasLog(file);
     if (needsCopy) await copyDatabase(file, scratch);
     const readable = needsCopy ? scratch : file;
     if (name === ACCOUNTS_FILE) await checkAccountsDatabase(readable);
@@ -61,7 +65,8 @@ export async function inspectDatabase(file: string, { name, scratch }: InspectOp
     };
   } catch (error) {
     if (error instanceof BackupRefused) return unusable(error.message);
-    throw error;
+    const cause = (error as Error).cause ?? error;
+    return unusable(`it cannot be read, or copied for reading: ${describeFileError(cause, file)}`);
   } finally {
     for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(scratch + suffix, { force: true });
   }
@@ -77,6 +82,27 @@ export async function copyDatabase(file: string, target: string): Promise<void> 
   if (suffixes.length > 1) await checkpointDatabase(target);
 }
 
-function hasLog(file: string): boolean {
+/** Whether the folder's accounts know an owner of its present Sync data, but none of the copy's owners. */
+export function isOtherServersRecords(copy: string, folder: string): boolean {
+  const users = readColumn(join(folder, ACCOUNTS_FILE), 'SELECT DISTINCT email FROM users');
+  const known = new Set(users.map(ownerOf));
+  const isKnown = (owner: string) => known.has(owner);
+  const readOwners = (file: string) => readColumn(file, 'SELECT DISTINCT owner FROM owners');
+  const owners = readOwners(copy);
+  return owners.length > 0 && !owners.some(isKnown) && readOwners(join(folder, RECORDS_FILE)).some(isKnown);
+}
+
+/** Ignores the write-ahead log. A missing or damaged database has no rows, because it must not prevent a restore. */
+function readColumn(file: string, query: string): readonly string[] {
+  try {
+    using database = new DatabaseSync(immutableUri(file), { readOnly: true });
+    const rows = database.prepare(query).all();
+    return rows.map((row) => String(Object.values(row)[0]));
+  } catch {
+    return [];
+  }
+}
+
+export function hasLog(file: string): boolean {
   return (statSync(`${realPathOf(file)}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
 }

@@ -3,13 +3,15 @@
  * Unlike a backup, such a file is installed unchanged, because clients have seen nothing newer.
  */
 
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { constants, copyFileSync, existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
-import { ACCOUNTS_FILE, DATABASES, realPathOf } from '../../box/data-folder/layout.ts';
+import { ACCOUNTS_FILE, DATABASES, isLink, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
+import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
 import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
 import { flushToDiskSync } from '../../platform/atomic-file.ts';
+import { describeFileError } from '../../platform/file-errors.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import {
@@ -24,7 +26,7 @@ import { tableLines } from '../table-lines.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { withCleanup } from './files.ts';
-import { copyDatabase, type DatabaseSummary, inspectDatabase } from './inspecting.ts';
+import { copyDatabase, type DatabaseSummary, hasLog, inspectDatabase, isOtherServersRecords } from './inspecting.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { describeReplaced } from './restore-report.ts';
 import { checkSpaceForMounted, withLockedFolder } from './restoring.ts';
@@ -54,6 +56,7 @@ interface Outcome {
   readonly setAside: string | null;
   /** The folder that holds the replaced files. */
   readonly replaced: string | null;
+  readonly logWarning?: string | undefined;
 }
 
 export function isDatabaseCopy(path: string): boolean {
@@ -85,7 +88,7 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
     return withCleanup(() => discardStaging(folder), decide);
   }).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
   const { refusal } = adviseOnCopies(folder);
-  const warnings = refusal === undefined ? [] : [refusal];
+  const warnings = [result.logWarning, refusal].filter((warning) => warning !== undefined);
   const { name, copy, present, setAside, replaced } = result;
   if (options.json)
     output.log(JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings }));
@@ -110,15 +113,47 @@ async function compare(file: string, { folder, staging }: Record<'folder' | 'sta
 
 type Confirm = (question: string) => Promise<void>;
 
-async function setCopyAside({ folder, copy, reported }: Choice, confirm: Confirm): Promise<Outcome> {
+async function setCopyAside({ folder, name, copy, reported }: Choice, confirm: Confirm): Promise<Outcome> {
   if (reported === undefined)
     throw new Error(`${copy.file} need not be set aside, because a server on ${folder} ignores it: check --data`);
   const target = setAsidePath(reported);
   if (existsSync(target)) throw new Error(`${target} exists and will not be overwritten: move it to another folder`);
   await confirm('Set the copy aside, and keep the present database?');
+  const logWarning = reported.state === 'pending' ? await keepUntouchedCopy(folder, name) : undefined;
   renameSync(reported.path, target);
   flushToDiskSync(dirname(target));
-  return { setAside: target, replaced: null };
+  return { setAside: target, replaced: null, logWarning };
+}
+
+/**
+ * The server moves aside a log that it knows as its own. Any other log may or may not belong to the present database,
+ * and the next start applies it for good.
+ * @returns a warning if there is such a log
+ */
+async function keepUntouchedCopy(folder: string, name: string): Promise<string | undefined> {
+  const file = realPathOf(join(folder, name));
+  if (!existsSync(file) || !hasLog(file)) return undefined;
+  const warning = `Warning: the next start applies ${file}-wal to ${file}. If the two did not arrive together, first move that log and ${file}-shm to another folder.`;
+  const suffixes = ['', ...SIDE_FILE_SUFFIXES].filter((suffix) => existsSync(file + suffix) && !isLink(file + suffix));
+  const aside = join(folder, `before-restore-${Date.now()}`);
+  const owner = findServiceOwner(folder);
+  try {
+    // Root must not follow a link to a file that the service's user could not get otherwise.
+    assertWritable(folder, name);
+    await checkFreeSpace(folder, statSync(file).size + statSync(`${file}-wal`).size);
+    makeFolder(aside, owner);
+    for (const suffix of suffixes) {
+      const target = join(aside, name + suffix);
+      copyFileSync(file + suffix, target, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+      setOwner(owner, target);
+      flushToDiskSync(target);
+    }
+    for (const path of [aside, folder]) flushToDiskSync(path);
+    return `${warning} An untouched copy of both is in ${aside}.`;
+  } catch (error) {
+    rmSync(aside, { recursive: true, force: true });
+    return `${warning} Copy both to another disk before you start the server, because no copy could be kept here: ${describeFileError(error, file)}.`;
+  }
 }
 
 async function install(choice: Choice, staging: string, confirm: Confirm): Promise<Outcome> {
@@ -129,7 +164,8 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
     throw refusal(`${copy.problem}. Restore a backup instead, or keep the present database with --set-aside`);
   await checkFreeSpace(dirname(staged), statSync(copy.file).size);
   await copyDatabase(copy.file, staged);
-  const obstacle = name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : undefined;
+  const obstacle =
+    name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : findRecordsObstacle(folder, staged);
   if (obstacle !== undefined) throw refusal(obstacle);
   await confirm('Move the present database aside, and install the copy?');
   await checkSpaceForMounted(folder, staging);
@@ -152,6 +188,11 @@ async function findAccountsObstacle(folder: string, staged: string): Promise<str
   const { count, unopened } = decryptAccounts(immutableUri(staged), keyring);
   if (count === 0 || unopened.size < count) return undefined;
   return `${join(folder, KEYRING)} opens none of its accounts, so it is from another data folder. Keep the present database with --set-aside`;
+}
+
+function findRecordsObstacle(folder: string, staged: string): string | undefined {
+  if (!isOtherServersRecords(staged, folder)) return undefined;
+  return `${join(folder, ACCOUNTS_FILE)} has users of the present Sync data, but none of the copy's, so it is from another server. Keep the present database with --set-aside, or restore that server's accounts first`;
 }
 
 function formatSides({ copy, present }: Choice): string {

@@ -101,17 +101,10 @@ test('restore shows both sides, installs the copy byte for byte, and can be undo
 
 test("the present database's log is read without a write, and is moved aside with it", async () => {
   await rescueRecords();
-  const suffixes = ['', '-wal', '-shm'];
-  {
-    using crashed = new DatabaseSync(at('records.sqlite'));
-    crashed.exec(`UPDATE users SET modified = ${Date.parse('2027-01-01T11:00:00Z') / 10}`);
-    crashed.exec("UPDATE records SET payload = 'only in the log'");
-    for (const suffix of suffixes) copyFileSync(at(`records.sqlite${suffix}`), join(root, `crashed${suffix}`));
-  }
-  for (const suffix of suffixes) copyFileSync(join(root, `crashed${suffix}`), at(`records.sqlite${suffix}`));
+  leaveLog();
   const { present, replaced } = JSON.parse((await run('restore', at(RECORDS_COPY), '--json')).stdout);
   expect(present).toMatchObject({ users: 1, lastWriteAt: '2027-01-01T11:00:00.000Z', problem: null });
-  for (const suffix of suffixes) {
+  for (const suffix of ['', '-wal', '-shm']) {
     const moved = readFileSync(join(replaced, `records.sqlite${suffix}`));
     expect(moved.equals(readFileSync(join(root, `crashed${suffix}`)))).toBe(true);
   }
@@ -128,6 +121,50 @@ test('--set-aside only renames the copy, which can still be restored', async () 
   expect(await start()).toEqual([]);
   await run('restore', at(`records.sqlite.set-aside-${TIME}`));
   expect(storedPayload()).toBe('new');
+});
+
+/** Leaves a log beside the present database, as a crash or a copy of a running server's files does. */
+function leaveLog(): void {
+  const suffixes = ['', '-wal', '-shm'];
+  {
+    using crashed = new DatabaseSync(at('records.sqlite'));
+    crashed.exec(`UPDATE users SET modified = ${Date.parse('2027-01-01T11:00:00Z') / 10}`);
+    crashed.exec("UPDATE records SET payload = 'only in the log'");
+    for (const suffix of suffixes) copyFileSync(at(`records.sqlite${suffix}`), join(root, `crashed${suffix}`));
+  }
+  for (const suffix of suffixes) copyFileSync(join(root, `crashed${suffix}`), at(`records.sqlite${suffix}`));
+}
+
+test('--set-aside keeps an untouched copy of a database that has a log, and says so', async () => {
+  await rescueRecords();
+  leaveLog();
+  const before = readFiles();
+  const { stdout } = await run('restore', '--set-aside', at(RECORDS_COPY));
+  const [, kept = ''] = /An untouched copy of both is in (\S+)\.$/m.exec(stdout) ?? [];
+  expect(storedPayload()).toBe('only in the log');
+  for (const name of ['records.sqlite', 'records.sqlite-wal'])
+    expect(readFileSync(join(kept, name), 'base64') === before[name]).toBe(true);
+});
+
+test('--set-aside works without room for a copy of the present database', async () => {
+  const name = `${RECORDS_COPY}.partial`;
+  await rescueRecords(name);
+  leaveLog();
+  const words = ['--no-warnings', 'app/cli/picl-idp.ts', 'restore', '--set-aside', at(name), '--data', box.folder];
+  const stdout = execFileSync('prlimit', ['--fsize=16384', process.execPath, ...words], { encoding: 'utf8' });
+  expect(stdout).toMatch(/^present +\? +\? /m);
+  expect(stdout).toContain('Copy both to another disk before you start the server');
+  expect(readdirSync(box.folder).filter((entry) => entry.includes('restore'))).toEqual([]);
+  expect(await start()).toEqual([]);
+});
+
+test.each([[[]], [['--set-aside']]])('restore %j works if the present database cannot be read', async (options) => {
+  await rescueRecords();
+  // Unlike a missing permission, this stops root too.
+  rmSync(at('records.sqlite'));
+  mkdirSync(at('records.sqlite'));
+  expect((await run('restore', ...options, at(RECORDS_COPY))).stdout).toMatch(/^present +\? .*cannot be read/m);
+  expect(existsSync(at(RECORDS_COPY))).toBe(false);
 });
 
 test('each copy of each database needs its own decision', async () => {
@@ -178,6 +215,22 @@ test("accounts that the folder's keyring does not open are refused", async () =>
   const before = readFiles();
   await expect(run('restore', at(ACCOUNTS_COPY))).rejects.toThrow('it is from another data folder');
   expect(readFiles()).toEqual(before);
+});
+
+test("Sync data of another server's users is refused, and that of this server's users is not", async () => {
+  const setOwner = (name: string, owner: string) => {
+    using database = new DatabaseSync(at(name));
+    database.prepare('INSERT OR REPLACE INTO owners VALUES (101, ?)').run(owner);
+  };
+  await rescueRecords();
+  setOwner('records.sqlite', accountOf(1).uid);
+  setOwner(RECORDS_COPY, accountOf(2).uid);
+  const before = readFiles();
+  await expect(run('restore', at(RECORDS_COPY))).rejects.toThrow('it is from another server');
+  expect(readFiles()).toEqual(before);
+  setOwner(RECORDS_COPY, accountOf(1).uid);
+  await run('restore', at(RECORDS_COPY));
+  expect(storedPayload()).toBe('new');
 });
 
 test('the copy of a linked database is found beside its target, and the link stays', async () => {
