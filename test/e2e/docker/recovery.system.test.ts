@@ -44,7 +44,7 @@ const SLOW = { timeoutMs: 600_000, everyMs: 1000 };
     await publish(host, current);
   });
   afterEach(() => uninstall(host));
-  afterAll(() => host[Symbol.asyncDispose]());
+  afterAll(async () => host[Symbol.asyncDispose]());
 
   const inClone = (commands: string) => host.run(commands, CLONE);
   const passwordsIn = (firefox: TestFirefox, { origin } = LOGIN) => dataOf(firefox).passwords(origin);

@@ -39,7 +39,7 @@ afterEach(async () => {
   await host.run('[ ! -e /run/nginx.pid ] || kill "$(cat /run/nginx.pid)"');
   await uninstall(host);
 });
-afterAll(() => host[Symbol.asyncDispose]());
+afterAll(async () => host[Symbol.asyncDispose]());
 
 const inClone = (commands: string) => host.run(commands, CLONE);
 
