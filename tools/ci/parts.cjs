@@ -67,11 +67,11 @@ const FULL = {
   },
   docker: { timeoutMinutes: 60, triggers: [...CONTAINER, '.gitignore'] },
   convergence: {
-    timeoutMinutes: 75,
+    timeoutMinutes: 90,
     triggers: ['app/services/{syncstorage,tokenserver}/**'],
   },
   'newest-firefox': {
-    timeoutMinutes: 105,
+    timeoutMinutes: 135,
     triggers: [
       'app/{box,client}/**',
       'app/cli/{backup,firefox}/**',
