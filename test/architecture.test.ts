@@ -15,6 +15,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'domain/accounts': ['platform/durations.ts'],
   'domain/browserid': ['platform/json-depth.ts'],
   'domain/oauth': [],
+  'domain/password-history': [],
   'domain/assignments': ['platform/hmac.ts'],
   storage: ['platform', 'domain/accounts', 'domain/assignments', 'domain/browserid', 'domain/oauth'],
   mail: ['platform', 'domain/accounts'],
@@ -34,6 +35,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'services/syncstorage': [
     'platform',
     'domain/assignments',
+    'domain/password-history',
     'storage/completeness.ts',
     'storage/lazy-store.ts',
     'storage/sqlite-damage.ts',
@@ -62,6 +64,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/accounts',
     'domain/browserid',
     'domain/oauth',
+    'domain/password-history',
     'storage',
     'services/keysigner/client.ts',
   ],
@@ -75,6 +78,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/accounts/pairing-session.ts',
     'domain/accounts/user-agent.ts',
     'domain/oauth/scopes.ts',
+    'domain/password-history',
     'platform/durations.ts',
   ],
   // Runs in browsers, so it may import only files that use no Node API.
@@ -110,6 +114,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'services/dbwriter/keyring.ts',
     'storage',
     'domain/oauth/clients.ts',
+    'domain/password-history',
     'domain/assignments/services.ts',
     'domain/assignments/signing-secret.ts',
     // Whether the operator has added storage nodes.

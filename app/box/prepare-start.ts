@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { smtpLogin } from '../mail/smtp-login.ts';
+import { ConfigError } from '../platform/config.ts';
 import { describeFileError } from '../platform/file-errors.ts';
 import { trackNewFiles } from '../platform/file-owner.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
@@ -108,6 +109,8 @@ export async function prepareStart(config: BoxConfig, startedBy: string): Promis
 
   const hasStoragePort = ports.syncstorage !== NO_PORT;
   const isStoragePortTaken = portRequests.syncstorage !== undefined && !hasStoragePort;
+  if (!hasStoragePort && config.BOX_PASSWORD_HISTORY_DAYS !== undefined)
+    throw passwordHistoryNeedsStorage(isStoragePortTaken);
   const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
   const storageNode = resolveStorageNode(effectiveConfig, ports.syncstorage);
   await ensureStorageNodeSecret(data, storageNode, { isOwn: hasStoragePort, addresses: storageHistory.addresses });
@@ -127,6 +130,15 @@ export async function prepareStart(config: BoxConfig, startedBy: string): Promis
     storageHistory,
     chownNewFiles,
   };
+}
+
+function passwordHistoryNeedsStorage(isStoragePortTaken: boolean): ConfigError {
+  const reason = isStoragePortTaken
+    ? 'another program is using its port; stop that program, or set --storage-port (BOX_STORAGE_PORT)'
+    : 'this server has no token server or uses other storage nodes; see docs/self-hosting/storage-server.md';
+  return new ConfigError([
+    `--password-history (BOX_PASSWORD_HISTORY_DAYS): needs the built-in storage service, which is off because ${reason}`,
+  ]);
 }
 
 /**

@@ -50,6 +50,7 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkMysql(value, report);
   checkHttps(value, report);
   checkAdmin(value, report);
+  checkPasswordHistory(value, report);
   // BOX_PROCESSES is the number of webhead processes.
   if (value.BOX_PROCESSES !== undefined && value.BOX_SEPARATE_PROCESSES === false)
     report('BOX_SEPARATE_PROCESSES', 'true when BOX_PROCESSES is set');
@@ -148,6 +149,18 @@ function checkSyncStorage(value: BoxConfig, report: ReportIssue): void {
   // Each of these may become the URL of a storage node, whose length the stores limit.
   for (const name of ['BOX_URL', 'BOX_STORAGE_NODE', 'BOX_STORAGE_URL'] as const)
     if (value[name] !== undefined && !isNodeAddress(value[name])) report(name, 'a URL of 64 characters at most');
+}
+
+/** The value 0 only erases, so it needs nothing but the built-in storage service. */
+function checkPasswordHistory(value: BoxConfig, report: ReportIssue): void {
+  const name = 'BOX_PASSWORD_HISTORY_DAYS';
+  if (value[name] === undefined) return;
+  if (value.BOX_STORAGE_NODE !== undefined)
+    report(name, 'unset with BOX_STORAGE_NODE, because only the built-in storage service keeps a password history');
+  else if (value[name] !== 0 && value.BOX_ACCOUNTS !== undefined)
+    report(name, "0 or unset with BOX_ACCOUNTS, because the password history needs this server's own accounts");
+  else if (value[name] !== 0 && storeKindOf(value) !== 'sqlite')
+    report(name, `0 or unset with the ${storeKindOf(value)} store, because the password history needs SQLite`);
 }
 
 function checkProduction(value: BoxConfig, report: ReportIssue): void {

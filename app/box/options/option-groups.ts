@@ -12,7 +12,15 @@ export const OTHER_OPTIONS_HEADING = 'Other options:';
 export const OPTION_GROUPS: readonly OptionGroup[] = [
   {
     heading: 'Common options:',
-    settings: ['BOX_DATA_FOLDER', 'BOX_PORT', 'BOX_URL', 'BOX_PRODUCTION', 'BOX_ADMIN', 'BOX_BACKUPS'],
+    settings: [
+      'BOX_DATA_FOLDER',
+      'BOX_PORT',
+      'BOX_URL',
+      'BOX_PRODUCTION',
+      'BOX_ADMIN',
+      'BOX_BACKUPS',
+      'BOX_PASSWORD_HISTORY_DAYS',
+    ],
   },
   {
     heading: 'Who may use the server:',

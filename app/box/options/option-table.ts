@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import type * as z from 'zod';
 import { allowlist } from '../../domain/accounts/sign-up-policy.ts';
 import { addedClients } from '../../domain/oauth/clients.ts';
+import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
 import {
   absolutePath,
   addressRanges,
@@ -187,6 +188,11 @@ export const BOX_OPTIONS = {
     '--storage-capacity <users>',
     'number of Sync users to admit; a higher capacity from `picl-idp nodes update` is kept (default: 100 in production)',
     integerFrom(1, 1_000_000).optional(),
+  ),
+  BOX_PASSWORD_HISTORY_DAYS: option(
+    '--password-history <days>',
+    "keep deleted and overwritten saved passwords this long, so that users can restore them; 0 erases everyone's history (default: off)",
+    integerFrom(0, PASSWORD_HISTORY_DAYS_MAX).optional(),
   ),
   BOX_OAUTH_CLIENTS: option(
     '--oauth-clients <json>',

@@ -182,6 +182,7 @@ export function webheadSettings(context: RoleContext) {
     ...optional('WEBHEAD_HAWK_SKEW_SECONDS', config.BOX_HAWK_SKEW_SECONDS),
     ...optional('WEBHEAD_MAIL', config.BOX_MAIL),
     WEBHEAD_PAIRING: processes === 1,
+    ...optional('WEBHEAD_PASSWORD_HISTORY_DAYS', config.BOX_PASSWORD_HISTORY_DAYS || undefined),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),
     ...storeSettings('WEBHEAD', context, processes),
     WEBHEAD_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
@@ -253,6 +254,7 @@ export function syncstorageSettings({ config, ports, data, certificate }: RoleCo
     SYNCSTORAGE_SQLITE_FILE: data.recordsFile,
     SYNCSTORAGE_SIGNING_SECRET: data.secrets.tokenSigning,
     ...optional('SYNCSTORAGE_QUOTA_MIB', storageQuotaOf(config)),
+    ...optional('SYNCSTORAGE_PASSWORD_HISTORY_DAYS', config.BOX_PASSWORD_HISTORY_DAYS),
     SYNCSTORAGE_DRAIN_MS: DRAIN_MS,
   };
 }

@@ -1,6 +1,7 @@
 /** Configuration schema of the storage service. */
 
 import * as z from 'zod';
+import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
 import {
   absolutePath,
   checkTlsFiles,
@@ -57,6 +58,11 @@ export const SYNCSTORAGE_SETTINGS = z
       .describe(
         'quota per user, counting each record as its payload plus 200 bytes. By default 1,000 on MySQL, and unlimited on SQLite, because no client shows quota errors to the user',
       ),
+    SYNCSTORAGE_PASSWORD_HISTORY_DAYS: integerFrom(0, PASSWORD_HISTORY_DAYS_MAX)
+      .optional()
+      .describe(
+        "days for which a box keeps the password history; 0 erases everyone's. If unset, nothing is recorded, and existing versions still expire",
+      ),
   })
   .check((payload) => {
     const { value } = payload;
@@ -68,6 +74,11 @@ export const SYNCSTORAGE_SETTINGS = z
       report('SYNCSTORAGE_MYSQL_ROLE_SECRET', 'must be set together with SYNCSTORAGE_MYSQL_URL');
     if ((value.SYNCSTORAGE_URL === undefined) !== (value.SYNCSTORAGE_DBWRITER_SECRET === undefined))
       report('SYNCSTORAGE_URL', 'must be set together with SYNCSTORAGE_DBWRITER_SECRET');
+    if (value.SYNCSTORAGE_PASSWORD_HISTORY_DAYS !== undefined && value.SYNCSTORAGE_MYSQL_URL !== undefined)
+      report(
+        'SYNCSTORAGE_PASSWORD_HISTORY_DAYS',
+        'unset with SYNCSTORAGE_MYSQL_URL, because the password history needs SQLite',
+      );
     const otherNode = URL.parse(value.SYNCSTORAGE_OTHER_NODE_URL ?? '');
     if (otherNode === null) return;
     for (const name of ['SYNCSTORAGE_PUBLIC_URL', 'SYNCSTORAGE_URL'] as const) {

@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import { addedClients } from '../../domain/oauth/clients.ts';
+import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
 import {
   absolutePath,
   addressRanges,
@@ -43,6 +44,9 @@ export const WEBHEAD_SETTINGS = z
     WEBHEAD_PAIRING: flag
       .default(false)
       .describe('offer pairing by QR code; its state is in memory, so all requests must reach one process'),
+    WEBHEAD_PASSWORD_HISTORY_DAYS: integerFrom(0, PASSWORD_HISTORY_DAYS_MAX)
+      .optional()
+      .describe("days for which a box's storage service keeps the password history; if unset or 0, it is not offered"),
     WEBHEAD_PAGES_FOLDER: absolutePath.describe('directory of the built pages'),
     ...storeSettings('WEBHEAD'),
     ...replicaSettings('WEBHEAD'),
