@@ -22,7 +22,7 @@ export class ConfigError extends Error {
 }
 
 /** Settings whose values are omitted from error messages, so that a mistyped secret is not logged. */
-const SENSITIVE_NAME = /_(SECRET|PASSWORD|KEY|LOGIN|MYSQL_FILE)(_|$)/;
+const SENSITIVE_NAME = /_(SECRET|PASSWORD(?!_HISTORY_DAYS)|KEY|LOGIN|MYSQL_FILE)(_|$)/;
 
 /** Settings that restrict access. An empty value gets a warning, because it may be an undefined shell variable. */
 const RESTRICTING_NAME =
