@@ -12,7 +12,7 @@ const SOURCE_FOLDERS = ['app', 'bin', 'cli', 'lib', 'regions', 'tools', 'test'];
 /** The paths that each module of `app/` may import from other modules. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   platform: [],
-  'domain/accounts': ['platform/durations.ts'],
+  'domain/accounts': ['platform/durations.ts', 'platform/validity-period.ts'],
   'domain/browserid': ['platform/json-depth.ts'],
   'domain/oauth': [],
   'domain/password-history': [],
@@ -75,7 +75,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/accounts/service-errors.ts',
     'domain/accounts/base32.ts',
     'domain/accounts/device-limit.ts',
-    'domain/accounts/pairing-session.ts',
+    'domain/accounts/short-lived-session.ts',
     'domain/accounts/user-agent.ts',
     'domain/oauth/scopes.ts',
     'domain/password-history',

@@ -2,8 +2,9 @@
 
 import { compareGeneration } from '../domain/accounts/generation.ts';
 import { isSessionIdle, isTokenExpired } from '../domain/accounts/lifetimes.ts';
-import { isExpiredPairingSession } from '../domain/accounts/pairing-session.ts';
+import { isExpiredShortLivedSession, sessionPeriod } from '../domain/accounts/short-lived-session.ts';
 import { SYNC_SCOPES } from '../domain/oauth/scopes.ts';
+import type { ExpiryCheck } from '../platform/validity-period.ts';
 import type { AccountReader, Requester } from './ports.ts';
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from './records.ts';
 
@@ -47,7 +48,7 @@ export function liveCredential(
   options: { now: number; maxIdleMs: number },
 ): LiveToken<SessionRecord> | undefined {
   if (stored === undefined || isSessionIdle(stored.token, options)) return undefined;
-  return isExpiredPairingSession(stored.token, options.now) ? undefined : liveToken(stored);
+  return isExpiredShortLivedSession(stored.token, options.now) ? undefined : liveToken(stored);
 }
 
 type RefreshTokenRecord = SessionRecord & { readonly clientId: string; readonly scope: string };
@@ -65,7 +66,7 @@ export function liveOneTimeToken(
   { now }: { now: number },
 ): LiveToken<OneTimeTokenRecord> | undefined {
   if (stored === undefined || isTokenExpired(stored.token.kind, stored.token, now)) return undefined;
-  if (stored.token.kind === 'pendingSession' && isExpiredPairingSession(stored.token, now)) return undefined;
+  if (stored.token.kind === 'pendingSession' && isExpiredShortLivedSession(stored.token, now)) return undefined;
   return liveToken(stored);
 }
 
@@ -84,6 +85,25 @@ export function isPending(token: SignInRecord): token is OneTimeTokenRecord {
   return 'kind' in token;
 }
 
+/** Returns undefined for a short-lived session that has expired, even if the clock has been set back since. */
+export function unlessExpired<Lookup extends { readonly token: SignInRecord }>(
+  lookup: Lookup | undefined,
+  expiryCheck: ExpiryCheck | undefined,
+): Lookup | undefined {
+  if (lookup === undefined) return undefined;
+  const period = sessionPeriod(lookup.token);
+  return period !== undefined && expiryCheck?.(lookup.token.storedId, period) === true ? undefined : lookup;
+}
+
+interface FindSignInOptions {
+  readonly requester: Requester;
+  readonly expectsPending: boolean;
+  readonly now: number;
+  readonly maxIdleMs: number;
+  /** @default - a short-lived session expires only by `now` */
+  readonly expiryCheck?: ExpiryCheck;
+}
+
 /**
  * Finds a valid session or pending session. A session takes one lookup, and an unknown token one cross-region read.
  * @param options with `expectsPending`, a pending session is found without a cross-region read if this region has it,
@@ -92,16 +112,21 @@ export function isPending(token: SignInRecord): token is OneTimeTokenRecord {
 export async function findSignIn(
   reader: Pick<AccountReader, 'sessionWithAccount' | 'oneTimeTokenWithAccount'>,
   storedId: string,
-  options: { requester: Requester; expectsPending: boolean; now: number; maxIdleMs: number },
+  options: FindSignInOptions,
 ): Promise<LiveToken<SignInRecord> | undefined> {
-  const { requester, expectsPending } = options;
+  const { requester, expectsPending, expiryCheck } = options;
   const findPending = async (unconfirmed: boolean) =>
     liveOneTimeToken(
-      await reader.oneTimeTokenWithAccount('pendingSession', storedId, requester, { unconfirmed }),
+      unlessExpired(
+        await reader.oneTimeTokenWithAccount('pendingSession', storedId, requester, { unconfirmed }),
+        expiryCheck,
+      ),
       options,
     );
   const pending = expectsPending ? await findPending(true) : undefined;
   if (pending !== undefined) return pending;
   const session = await reader.sessionWithAccount(storedId, requester);
-  return session === undefined ? findPending(!expectsPending) : liveSession(session, options);
+  return session === undefined
+    ? findPending(!expectsPending)
+    : liveSession(unlessExpired(session, expiryCheck), options);
 }

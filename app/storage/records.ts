@@ -87,7 +87,7 @@ export interface SessionRecord {
    * The stored id of the authorization code that was exchanged for this credential. The value is `password-change` for
    * a session that took over a phone's device record after a password change. Any other session that comes with a new
    * password names the reset token or recent sign-in that set it, and inherits that token's passed second factor. A
-   * pairing session has `PAIRING_REASON`.
+   * short-lived session has its `ShortLivedReason`.
    */
   readonly origin?: string | undefined;
   /**
@@ -130,7 +130,7 @@ export interface OneTimeTokenRecord {
   /**
    * Depends on the kind, and is null for kinds not listed.
    * keyFetchToken: the encrypted key bundle, in hex, and the stored id of the pending session that it waits for.
-   * pendingSession: the service to notify of the login, if any, or `PAIRING_REASON`.
+   * pendingSession: the service to notify of the login, if any, or a `ShortLivedReason`.
    * passwordForgotToken: the encrypted code, and the email as typed.
    * accountResetToken: the email as typed, if known.
    * authorizationCode: the grant, as JSON.

@@ -25,7 +25,7 @@ const WAITING_MAX = 10_000;
 const ORIGIN = 'https://token.example.org';
 export const ISSUER = 'accounts.example';
 export const NODE = 'https://node1.example.org';
-const NODE_SECRET = '0123456789abcdef'.repeat(4);
+export const NODE_SECRET = '0123456789abcdef'.repeat(4);
 
 /** The admission of a token server without an allow list. */
 export const ADMIT_ALL = createAdmission(undefined, SILENT);
@@ -52,17 +52,18 @@ export interface TokenServiceOptions extends Partial<TokenServerOptions> {
   readonly issuers?: Issuers;
   readonly verifier?: AssertionVerifier;
   readonly newUsers?: boolean;
+  /** @default - starts at the real time */
+  readonly clock?: { now: number };
   /** The storage node that users are assigned to. @default NODE */
   readonly node?: string;
   readonly oauth?: TokenServerOptions['authenticators']['oauth'];
 }
 
 export async function startTokenService(options: TokenServiceOptions = {}): Promise<TokenService> {
-  const { issuers, verifier, newUsers = true, node = NODE, oauth, ...changes } = options;
+  const { issuers, verifier, newUsers = true, node = NODE, oauth, clock = { now: Date.now() }, ...changes } = options;
   const { file, remove } = await temporaryFile();
   const store = openEmbedded(file);
   await store.addNode('sync-1.5', { node, capacity: 1000 });
-  const clock = { now: Date.now() };
   const now = () => clock.now;
   const figures = createMetrics();
   const { count } = figures;

@@ -1,4 +1,4 @@
-/** Token lifetimes. Refresh tokens, key fetch tokens and sessions, except for pairing, have no maximum age. */
+/** Token lifetimes. Refresh tokens, key fetch tokens and ordinary sessions have no maximum age. */
 
 import { DAY_MS, MINUTE_MS } from '../../platform/durations.ts';
 import type { BearerTokenKind, TokenKind } from './tokens.ts';

@@ -81,7 +81,12 @@ export const SERVICE_ERRORS = {
   LAST_BACKUP_CODE: {
     errno: 1104,
     statusCode: 400,
-    message: 'Pairing cannot use the last backup code: create new ones',
+    message: 'A short-lived session cannot use the last backup code: create new ones',
+  },
+  NOT_ALLOWED_FOR_SESSION: {
+    errno: 1105,
+    statusCode: 403,
+    message: 'A session for pairing or the password history cannot do this: sign in without that reason',
   },
 } as const satisfies Record<string, ServiceErrorDefinition>;
 

@@ -41,9 +41,12 @@ interface PayloadOptions {
   readonly salt: string;
   /** See {@link credentialValidAt}. Only the built-in storage service reads it. */
   readonly validAt?: number;
+  /** When the user signed in to open the password history, in ms since the epoch. Unset for any other credential. */
+  readonly passwordHistoryAt?: number | undefined;
 }
 
-export function tokenPayload(user: TokenUser, { metricsKey, expiresAt, salt, validAt }: PayloadOptions): TokenPayload {
+export function tokenPayload(user: TokenUser, options: PayloadOptions): TokenPayload {
+  const { metricsKey, expiresAt, salt, validAt, passwordHistoryAt } = options;
   const userName = ownerOf(user.email);
   const hashedUserId = hashedId(metricsKey, userName);
   return {
@@ -55,6 +58,7 @@ export function tokenPayload(user: TokenUser, { metricsKey, expiresAt, salt, val
     hashed_fxa_uid: hashedUserId,
     hashed_device_id: hashedId(metricsKey, hashedUserId + (user.deviceId ?? 'none')),
     valid_at: validAt,
+    password_history_at: passwordHistoryAt,
     salt,
   };
 }
@@ -74,6 +78,11 @@ export function credentialValidAt({ generation }: Pick<UserClaims, 'generation'>
 /** Reads `valid_at`. A token of an older release lacks it, and counts as issued as early as possible. */
 export function readValidAt({ valid_at, expires }: Readonly<Record<string, unknown>>): number {
   return typeof valid_at === 'number' ? valid_at : Number(expires) * 1000 - TOKEN_LIFETIME_MS_MAX;
+}
+
+/** @returns undefined unless the token comes from a password history sign-in */
+export function readPasswordHistoryAt({ password_history_at }: Readonly<Record<string, unknown>>): number | undefined {
+  return typeof password_history_at === 'number' ? password_history_at : undefined;
 }
 
 /** Returns the `fxa_uid` of a user's tokens. It lacks the host, and so survives a change of the server's name. */

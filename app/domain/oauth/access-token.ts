@@ -18,18 +18,21 @@ interface AccessTokenClaims {
   /** When the user's Sync encryption key last changed, in ms since the epoch. */
   readonly keysChangedAt: number;
   readonly lifeSeconds: number;
+  /** Set only for a password history session: its period, in ms since the epoch. The token does not outlast it. */
+  readonly passwordHistory?: { readonly startsAt: number; readonly expiresAt: number } | undefined;
 }
 
 /**
  * Returns the JWS signing input: the encoded header and payload.
  * @param options.id the unique token id, 16 random bytes in hex. `now` is in ms.
- * @see RFC 9068. The `fxa-` claims are for the token server.
+ * @see RFC 9068. The `fxa-` claims and `password_history_at` are for the token server.
  */
 export function accessTokenSigningInput(
   claims: AccessTokenClaims,
   { kid, id, now }: { readonly kid: string; readonly id: string; readonly now: number },
 ): string {
   const issuedAt = Math.floor(now / 1000);
+  const sessionExpiresAt = claims.passwordHistory?.expiresAt ?? Number.POSITIVE_INFINITY;
   const payload = {
     iss: claims.issuer,
     aud: claims.clientId,
@@ -39,9 +42,10 @@ export function accessTokenSigningInput(
     sid: claims.sessionStoredId,
     jti: id,
     iat: issuedAt,
-    exp: issuedAt + claims.lifeSeconds,
+    exp: Math.min(issuedAt + claims.lifeSeconds, Math.floor(sessionExpiresAt / 1000)),
     'fxa-generation': claims.generation,
     'fxa-keysChangedAt': claims.keysChangedAt,
+    password_history_at: claims.passwordHistory?.startsAt,
   };
   return `${encode({ alg: 'RS256', typ: 'at+jwt', kid })}.${encode(payload)}`;
 }

@@ -6,6 +6,7 @@
 import * as z from 'zod';
 import {
   ANDROID_ID,
+  DESKTOP_ID,
   IOS_ID,
   parseScopes,
   SESSION_SCOPE,
@@ -64,7 +65,7 @@ const browser = (id: string, name: string, { sync = SYNC_SCOPE } = {}): OAuthCli
 
 /** These client ids are hard-coded in Firefox. */
 const FIREFOX_CLIENTS: readonly OAuthClient[] = [
-  browser('5882386c6d801776', 'Firefox'),
+  browser(DESKTOP_ID, 'Firefox'),
   browser(ANDROID_ID, 'Firefox for Android'),
   browser(IOS_ID, 'Firefox for iOS'),
 ];

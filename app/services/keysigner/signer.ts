@@ -49,6 +49,8 @@ const accessTokenRequest = z.strictObject({
   /** When the user's Sync encryption key last changed, in ms since the epoch. */
   keysChangedAt: z.int().nonnegative(),
   lifeSeconds: z.int().min(1).max(ACCESS_TOKEN_SECONDS_MAX),
+  /** The period of the password history session that requests the token, in ms since the epoch. */
+  passwordHistory: z.strictObject({ startsAt: z.int().nonnegative(), expiresAt: z.int().nonnegative() }).optional(),
 });
 export type AccessTokenRequest = z.infer<typeof accessTokenRequest>;
 

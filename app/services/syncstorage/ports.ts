@@ -26,6 +26,8 @@ export interface Caller {
   readonly owner?: string | undefined;
   /** A hash of the token, which stands for its device. Undefined if the call has no token. */
   readonly tokenId?: string | undefined;
+  /** Whether the token comes from a sign-in for the password history, which no device can get. @default false */
+  readonly isPasswordHistorySignIn?: boolean;
   /** Applies to `record` and to the writes. @default - ignores the lease, which `deleteAll` then deletes */
   readonly leaseUpdate?: LeaseUpdate | undefined;
 }

@@ -6,7 +6,7 @@
 import { isAccountRetired } from '../../domain/assignments/admission.ts';
 import { decideUser, type UserClaims } from '../../domain/assignments/decide-user.ts';
 import type { Count } from '../../platform/metrics.ts';
-import type { Assignment, AssignmentReader } from '../../storage/assignment-ports.ts';
+import type { Assignment, AssignmentReader, ServiceUser } from '../../storage/assignment-ports.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { Admit } from './admitting.ts';
@@ -39,11 +39,11 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
   return async (request) => {
     const { service, proof: identity } = request;
     const { email } = identity;
-    const { pattern, user } = await reader.findUser({ service, email });
-    if (pattern === undefined) throw unknownEndpoint(service);
+    const { pattern, user } = await findUser(reader, { service, email });
     const findOtherUser = (name: string) => reader.findUser({ service, email: name });
     await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
     onAdmitted?.(identity);
+    if (identity.passwordHistory !== undefined) return { ...requireCurrentStorage(user, identity), pattern };
     const result = decideUser(user, identity, { newUsers });
     if (result.decision === 'accept' && user !== undefined) return { ...user, pattern };
     // The local replica may be stale, so reject here only if newer data could not change the result.
@@ -58,6 +58,26 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
       return { ...user, ...result.user, pattern };
     }
   };
+}
+
+async function findUser(reader: AssignmentReader, serviceUser: ServiceUser) {
+  const { pattern, user } = await reader.findUser(serviceUser);
+  if (pattern === undefined) throw unknownEndpoint(serviceUser.service);
+  return { pattern, user };
+}
+
+/**
+ * Admits a password history sign-in without a write, because only a device may create storage or announce a new key.
+ *
+ * The client chooses its client state. After a password reset, a stolen device could repeat the old one and so keep the
+ * old uid, whose versions it can decrypt. The uid must therefore not be older than the key that the issuer vouches for.
+ */
+function requireCurrentStorage(user: Assignment | undefined, identity: VerifiedIdentity): Assignment {
+  if (user === undefined) throw new TokenRefused('NO_SYNC_DATA');
+  const result = decideUser(user, identity, { newUsers: false });
+  if (result.decision === 'refuse') throw userRejectionError(result.refusal);
+  if (result.decision === 'assign' || user.assignedAt < identity.keysChangedAt) throw new TokenRefused('NO_SYNC_DATA');
+  return user;
 }
 
 async function assign(

@@ -9,6 +9,7 @@ import { createTokenSigner, type ServiceToken } from '../../domain/assignments/s
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { credentialValidAt, type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
 import type { Log } from '../../platform/log.ts';
+import type { ValidityPeriod } from '../../platform/validity-period.ts';
 import { TokenRefused } from './token-errors.ts';
 
 /** How often the secrets are reloaded in the background. */
@@ -28,6 +29,8 @@ const SALT_CHARACTERS = 6;
 
 interface MintedToken extends ServiceToken {
   readonly hashedUserId: string;
+  /** How long the token is valid, in seconds. */
+  readonly duration: number;
 }
 
 interface MintOptions {
@@ -35,6 +38,8 @@ interface MintOptions {
   readonly seconds: number;
   /** The generation that the issuer vouches for, or 0. The user's stored one may derive from a client's X-KeyID. */
   readonly credentialGeneration: bigint;
+  /** Lets the token open the password history, and ends it with this period at the latest. */
+  readonly passwordHistory?: ValidityPeriod | undefined;
 }
 
 export interface Minter {
@@ -78,7 +83,7 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
   };
 
   return {
-    mint: async (user, { seconds, credentialGeneration }) => {
+    mint: async (user, { seconds, credentialGeneration, passwordHistory }) => {
       const ageMs = now() - cached.readAt;
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
       if (ageMs > RELOAD_INTERVAL_MS || ageMs < 0) reloading ??= reload();
@@ -93,11 +98,14 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
         throw new TokenRefused('UNAVAILABLE', { cause });
       }
       const { metricsKey } = cached.secret;
-      const expiresAt = Math.floor(now() / 1000) + seconds;
+      const issuedAt = Math.floor(now() / 1000);
+      const sessionExpiresAt = passwordHistory?.expiresAt ?? Number.POSITIVE_INFINITY;
+      const expiresAt = Math.min(issuedAt + seconds, Math.floor(sessionExpiresAt / 1000));
       const salt = randomUUID().slice(0, SALT_CHARACTERS);
       const validAt = credentialValidAt({ generation: credentialGeneration }, now());
-      const payload = tokenPayload(user, { metricsKey, expiresAt, salt, validAt });
-      return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid };
+      const passwordHistoryAt = passwordHistory?.startsAt;
+      const payload = tokenPayload(user, { metricsKey, expiresAt, salt, validAt, passwordHistoryAt });
+      return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid, duration: expiresAt - issuedAt };
     },
   };
 }

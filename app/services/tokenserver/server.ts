@@ -121,10 +121,11 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenR
   }
   const identity = await authenticate(request.headers, authenticators);
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
-  const { assigned, id, key, hashedUserId } = await replayCheck.watch(async () => {
+  const { assigned, id, key, hashedUserId, duration } = await replayCheck.watch(async () => {
     const assignment = await assign({ service, proof: identity });
     const user = { ...assignment, email: identity.email, deviceId: identity.deviceId };
-    const token = await minter.mint(user, { seconds, credentialGeneration: identity.generation });
+    const { generation, passwordHistory } = identity;
+    const token = await minter.mint(user, { seconds, credentialGeneration: generation, passwordHistory });
     return { ...token, assigned: assignment };
   });
   count('token.issued');
@@ -133,7 +134,7 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenR
     key,
     uid: assigned.uid,
     api_endpoint: endpointOf(assigned.pattern, { ...assigned, service }),
-    duration: seconds,
+    duration,
     hashalg: 'sha256',
     hashed_fxa_uid: hashedUserId,
     node_type: null,

@@ -196,6 +196,8 @@ async function openOAuth(config: TokenserverConfig, { agent, log }: { agent: Dis
     keys: keys.getKey,
     issuer: config.TOKENSERVER_OAUTH_ISSUER ?? (url === accountsUrl ? accountsUrl : undefined),
     acceptsOpaqueTokens,
+    // An external accounts service has no internal URL.
+    isOwnIssuer: config.TOKENSERVER_KEYS_URL !== undefined && config.TOKENSERVER_OAUTH_ISSUER === undefined,
     limit,
     usersHost: new URL(accountsUrl).host,
     agent,

@@ -84,6 +84,14 @@ export const TOKEN_ERRORS = {
     description: 'Missing X-KeyID header',
   },
   NEW_USERS_DISABLED: { ...unauthorized, status: 'new-users-disabled' },
+  /** Only for a token from a password history session. */
+  NO_SYNC_DATA: {
+    statusCode: 409,
+    status: 'no-sync-data',
+    location: 'header',
+    name: 'X-KeyID',
+    description: 'No device has synced with this key, so there is no password history',
+  },
   CONDITIONS_NOT_ACCEPTED: {
     statusCode: 403,
     status: 'error',

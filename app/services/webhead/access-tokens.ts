@@ -9,6 +9,7 @@ import { createLocalJWKSet, errors } from 'jose';
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
+import { shortLivedReason } from '../../domain/accounts/short-lived-session.ts';
 import { parseScopes } from '../../domain/oauth/scopes.ts';
 import { verifyAccessToken } from '../../platform/access-token-verifier.ts';
 import { liveCredential } from '../../storage/live-tokens.ts';
@@ -73,6 +74,8 @@ export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
       maxIdleMs: sessionIdleMs,
     });
     if (session === undefined || session.account.uid !== verified.sub) return undefined;
+    // The token of a short-lived session is only for the token server, which verifies it by its signature.
+    if (shortLivedReason(session.token) !== undefined) return undefined;
     return {
       account: session.account,
       clientId: verified.client_id,

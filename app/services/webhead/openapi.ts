@@ -44,7 +44,9 @@ export function listRouteErrors({
 
 function authenticationErrors(authentication: RouteAuthentication): readonly ServiceErrorCode[] {
   if (authentication === 'none') return [];
-  if (/session.*Token/i.test(authentication)) return [...HAWK_ERRORS, 'SECOND_FACTOR_REQUIRED'];
+  if (/session.*Token/i.test(authentication))
+    return [...HAWK_ERRORS, 'SECOND_FACTOR_REQUIRED', 'NOT_ALLOWED_FOR_SESSION'];
+  if (/pending/i.test(authentication)) return [...HAWK_ERRORS, 'NOT_ALLOWED_FOR_SESSION'];
   return authentication === 'accessToken' ? ACCESS_TOKEN_ERRORS : HAWK_ERRORS;
 }
 

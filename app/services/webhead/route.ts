@@ -8,6 +8,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { isServiceError, type ServiceErrorCode, serviceError } from '../../domain/accounts/service-errors.ts';
+import { mayUseRoute } from '../../domain/accounts/short-lived-session.ts';
 import type { TokenKind } from '../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
@@ -230,9 +231,10 @@ function postRequestLogger(path: string, { pathPrefix, log }: RouteDeps) {
 
 function authenticator(
   {
+    path,
     authentication,
     ignoresInvalidToken = false,
-  }: { authentication: RouteAuthentication; ignoresInvalidToken?: boolean },
+  }: { path: string; authentication: RouteAuthentication; ignoresInvalidToken?: boolean },
   { tokens, accessTokens, clientAddressDepth }: RouteDeps,
 ) {
   if (authentication === 'none') return undefined;
@@ -241,7 +243,8 @@ function authenticator(
     const { authorization } = headers;
     request.requestContext = requestContext(request, clientAddressDepth);
     const authRequest = { authorization, method, url, clientAddress: request.requestContext.clientAddress };
-    const attach = ({ live, proof }: Authenticated<unknown>) => {
+    const attach = ({ live, proof }: Authenticated<SignInRecord>) => {
+      if (!mayUseRoute(live.token, path)) throw serviceError('NOT_ALLOWED_FOR_SESSION');
       request.auth = live;
       request.proof = proof;
     };
@@ -256,7 +259,7 @@ function authenticator(
         attach(await tokens.session(authRequest));
         return;
       case 'sessionOrPending':
-        attach(await tokens.signIn(authRequest, { expectsPending: false }));
+        attach(await tokens.signIn(authRequest, { expectsPending: false, isSignOut: path === '/v1/session/destroy' }));
         return;
       case 'pendingOrSession':
         attach(await tokens.signIn(authRequest, { expectsPending: true }));

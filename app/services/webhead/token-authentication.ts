@@ -11,6 +11,7 @@ import { refreshTokenInHeader, type TokenKind, tokenIdInHeader } from '../../dom
 import type { OAuthClients } from '../../domain/oauth/clients.ts';
 import { type HawkHeader, isHawkHeader, parseHawkHeader, writeHawkHeader } from '../../platform/hawk/header.ts';
 import { hawkMac, portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
+import { createExpiryCheck } from '../../platform/validity-period.ts';
 import type { HawkProof } from '../../storage/commands/values.ts';
 import {
   findSignIn,
@@ -48,11 +49,17 @@ export interface Authenticated<Token> {
   readonly proof: HawkProof;
 }
 
+interface SignInOptions {
+  readonly expectsPending: boolean;
+  /** A short-lived session may revoke itself even if a restart or a change of the clock has ended it. */
+  readonly isSignOut?: boolean;
+}
+
 export interface TokenAuthentication {
   /** @throws ServiceError with errno 110, 109, 111, 115 or 138, or 999 for a malformed header */
   session(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** Also accepts a session that waits for the second factor. @see findSignIn */
-  signIn(request: ClientRequest, options: { expectsPending: boolean }): Promise<Authenticated<SignInRecord>>;
+  signIn(request: ClientRequest, options: SignInOptions): Promise<Authenticated<SignInRecord>>;
   /** Accepts a refresh token instead of a session. @throws as above */
   sessionOrRefreshToken(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** @throws as above */
@@ -91,6 +98,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
   const { hostname: host } = parsedUrl;
   const port = portOf(parsedUrl);
   const isReplay = skewSeconds === undefined ? undefined : createNonceCache();
+  const expiryCheck = createExpiryCheck(now);
 
   const checkSignature = (header: HawkHeader, { key, tokenId, method, url }: DecryptedToken) => {
     if (!verifyHawkMac(key, header, { method, resource: url, host, port })) throw serviceError('INVALID_SIGNATURE');
@@ -130,9 +138,15 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     return { live, proof: toProof(request) };
   };
 
-  const signIn: TokenAuthentication['signIn'] = (request, { expectsPending }) =>
+  const signIn: TokenAuthentication['signIn'] = (request, { expectsPending, isSignOut }) =>
     authenticate('sessionToken', request, (storedId, requester) =>
-      findSignIn(reader, storedId, { requester, expectsPending, now: now(), maxIdleMs: sessionIdleMs }),
+      findSignIn(reader, storedId, {
+        requester,
+        expectsPending,
+        now: now(),
+        maxIdleMs: sessionIdleMs,
+        ...(!isSignOut && { expiryCheck }),
+      }),
     );
 
   const session: TokenAuthentication['session'] = async (request) => {

@@ -289,7 +289,12 @@ export declare const SERVICE_ERRORS: {
     readonly LAST_BACKUP_CODE: {
         readonly errno: 1104;
         readonly statusCode: 400;
-        readonly message: 'Pairing cannot use the last backup code: create new ones';
+        readonly message: 'A short-lived session cannot use the last backup code: create new ones';
+    };
+    readonly NOT_ALLOWED_FOR_SESSION: {
+        readonly errno: 1105;
+        readonly statusCode: 403;
+        readonly message: 'A session for pairing or the password history cannot do this: sign in without that reason';
     };
 };
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;

@@ -74,7 +74,12 @@ export const SERVICE_ERRORS = {
     LAST_BACKUP_CODE: {
         errno: 1104,
         statusCode: 400,
-        message: 'Pairing cannot use the last backup code: create new ones',
+        message: 'A short-lived session cannot use the last backup code: create new ones',
+    },
+    NOT_ALLOWED_FOR_SESSION: {
+        errno: 1105,
+        statusCode: 403,
+        message: 'A session for pairing or the password history cannot do this: sign in without that reason',
     },
 };
 /** Creates an error that is sent to the client as defined in `SERVICE_ERRORS`, with `extras` added to the body. */

@@ -9,6 +9,8 @@ export declare const SYNC_SCOPES: readonly string[];
 export declare const SESSION_SCOPE = "https://identity.mozilla.com/tokens/session";
 /** Thunderbird's client id, which the pages use to distinguish it from Firefox. */
 export declare const THUNDERBIRD_ID = "8269bacd7bbc7f80";
+/** The client id of desktop Firefox, which the password history page uses too. */
+export declare const DESKTOP_ID = "5882386c6d801776";
 /** The client id of Firefox for Android, which the pages use because its user agent can be a computer's. */
 export declare const ANDROID_ID = "a2270f727f45f648";
 export declare const IOS_ID = "1b1a3e44c54fbb58";

@@ -9,6 +9,8 @@ export const SYNC_SCOPES = [SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE];
 export const SESSION_SCOPE = 'https://identity.mozilla.com/tokens/session';
 /** Thunderbird's client id, which the pages use to distinguish it from Firefox. */
 export const THUNDERBIRD_ID = '8269bacd7bbc7f80';
+/** The client id of desktop Firefox, which the password history page uses too. */
+export const DESKTOP_ID = '5882386c6d801776';
 /** The client id of Firefox for Android, which the pages use because its user agent can be a computer's. */
 export const ANDROID_ID = 'a2270f727f45f648';
 export const IOS_ID = '1b1a3e44c54fbb58';

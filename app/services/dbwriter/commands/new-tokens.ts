@@ -13,6 +13,7 @@ import {
   sealWithKeyring,
   storedTokenId,
 } from '../../../domain/accounts/sealing.ts';
+import { isShortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { deriveToken, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import type { StoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
@@ -26,7 +27,7 @@ type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
  * Where a credential comes from. {@link SessionRecord} has the details.
  * - `lineage`: the chain of signed-in clients that led to it, if another credential issued it.
  * - `origin`: the authorization code that was exchanged for it, the password change or reset that it came with, or the
- *   mark of a pairing session.
+ *   reason of a short-lived session.
  * - `passwordOnlyAt`: the time of the original sign-in, if that sign-in passed no second factor.
  */
 type Provenance = Pick<SessionRecord, 'lineage' | 'origin' | 'passwordOnlyAt'>;
@@ -63,7 +64,9 @@ export async function issueSession(
   const authenticatedAt = createdAt ?? context.now();
   const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
   const storedId = storedTokenId(tokenId);
-  const keyFetchToken = keys === undefined ? undefined : await issueKeyFetchToken(context, account, keys);
+  // A key fetch token has no lifetime of its own.
+  const binding = isShortLivedReason(provenance.origin) ? { waitsFor: storedId } : {};
+  const keyFetchToken = keys && (await issueKeyFetchToken(context, account, { ...keys, ...binding }));
   const credential = {
     storedId,
     sealedHawkKey,

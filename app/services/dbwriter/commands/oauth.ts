@@ -1,6 +1,6 @@
 /** Commands that issue, redeem and revoke OAuth authorization codes and refresh tokens. */
 
-import { isPairingSession } from '../../../domain/accounts/pairing-session.ts';
+import { PAIRING_REASON, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { storedBearerId } from '../../../domain/accounts/tokens.ts';
 import {
   checkRedemption,
@@ -10,9 +10,10 @@ import {
 } from '../../../domain/oauth/authorization-code.ts';
 import { lineageFrom } from '../../../domain/oauth/holders.ts';
 import { isGranted, parseScopes, SESSION_SCOPE } from '../../../domain/oauth/scopes.ts';
+import { createExpiryCheck, type ExpiryCheck } from '../../../platform/validity-period.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
-import { type LiveToken, liveCredential, liveOneTimeToken } from '../../../storage/live-tokens.ts';
+import { type LiveToken, liveCredential, liveOneTimeToken, unlessExpired } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
@@ -36,9 +37,14 @@ type OauthCommands = Pick<
 
 export function createOauth(context: CommandContext): OauthCommands {
   const { store, now } = context;
+  // The webhead's check does not cover a redemption, because its request is not signed by the pairing session.
+  const expiryCheck = createExpiryCheck(now);
   return {
     createAuthorizationCode: async ({ grant, ...signedRequest }) => {
-      const auth = await authenticateSession(context, 'createAuthorizationCode', signedRequest);
+      const auth = unlessExpired(
+        await authenticateSession(context, 'createAuthorizationCode', signedRequest),
+        expiryCheck,
+      );
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token, account } = auth;
       if (!account.verified) return { outcome: 'unverified-account' };
@@ -47,7 +53,7 @@ export function createOauth(context: CommandContext): OauthCommands {
       return { outcome: 'created', code: await issueAuthorizationCode(context, account, storedGrant) };
     },
 
-    redeemAuthorizationCode: (input) => redeemCode(context, input),
+    redeemAuthorizationCode: (input) => redeemCode(context, input, expiryCheck),
 
     createRefreshToken: async ({ clientId, scope, ...signedRequest }) => {
       const auth = await authenticateSession(context, 'createRefreshToken', signedRequest);
@@ -98,6 +104,7 @@ export function createOauth(context: CommandContext): OauthCommands {
 async function redeemCode(
   context: CommandContext,
   { code, uid, seed, holdsSession, request, ...redeemer }: CommandInput<'redeemAuthorizationCode'>,
+  expiryCheck: ExpiryCheck,
 ): Promise<CommandOutcome<'redeemAuthorizationCode'>> {
   const { store, now, sessionIdleMs } = context;
   const kind = 'authorizationCode';
@@ -118,7 +125,10 @@ async function redeemCode(
   if (account === undefined || (uid !== undefined && uid !== account.uid)) return { outcome: 'unknown-code' };
   if (rejection !== undefined) return { outcome: rejection };
   const issuerLookup = await store.sessionWithAccount(grant.sessionStoredId, request);
-  const issuer = liveCredential(issuerLookup, { now: now(), maxIdleMs: sessionIdleMs })?.token;
+  const issuer = liveCredential(unlessExpired(issuerLookup, expiryCheck), {
+    now: now(),
+    maxIdleMs: sessionIdleMs,
+  })?.token;
   if (issuer === undefined) return { outcome: 'unknown-code' };
   const { refresh, opened: newSession } = await issueForCode(context, account, {
     grant,
@@ -152,7 +162,7 @@ async function finishPairing(
   { token, account }: LiveToken<SessionRecord>,
   request: RequestContext,
 ): Promise<void> {
-  if (!isPairingSession(token)) return;
+  if (shortLivedReason(token) !== PAIRING_REASON) return;
   // A known browser and address do not suppress this notice, because the phone could copy them from the computer.
   const notice = { kind: 'new-sign-in', detail: describeDevice(request) } as const;
   try {

@@ -6,6 +6,12 @@
  */
 
 import { openHawkKey, SealBroken, storedTokenId } from '../../../domain/accounts/sealing.ts';
+import {
+  PAIRING_REASON,
+  PASSWORD_HISTORY_REASON,
+  type ShortLivedReason,
+  shortLivedReason,
+} from '../../../domain/accounts/short-lived-session.ts';
 import { refreshTokenInHeader } from '../../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac } from '../../../platform/hawk/mac.ts';
@@ -71,6 +77,12 @@ const COMMAND_ROUTES = {
 } as const satisfies Partial<Record<CommandName, CommandRoute>>;
 export type AuthenticatedCommand = keyof typeof COMMAND_ROUTES;
 
+/** The only commands that each kind of short-lived session authorizes. */
+const SHORT_LIVED_COMMANDS: Readonly<Record<ShortLivedReason, readonly CommandName[]>> = {
+  [PAIRING_REASON]: ['verifySessionCode', 'destroySession', 'createAuthorizationCode'],
+  [PASSWORD_HISTORY_REASON]: ['verifySessionCode', 'destroySession', 'touchSession'],
+};
+
 export interface SignedRequest {
   /** The client's Authorization header, with the method and path of its HTTP request. */
   readonly proof: HawkProof;
@@ -82,8 +94,8 @@ export interface SignedRequest {
  * Returns the valid session that signed a request, or the valid refresh token that the request carries. A refresh token
  * is a bearer token, so no signature covers the method and path that the calling service reports with it.
  * @param command the command to authorize. `touchSession` accepts a request for any route.
- * @returns undefined if the signature is malformed, invalid or for another route, or if the credential is expired or
- * revoked.
+ * @returns undefined if the signature is malformed, invalid or for another route, or if the credential is expired,
+ * revoked or not meant for the command.
  */
 export async function authenticateSession(
   context: CommandContext,
@@ -120,8 +132,8 @@ export function authenticateSignIn(
 }
 
 /**
- * Returns the valid session whose token id a request has in its body. No signature is needed, because the id is a
- * secret itself: the store has only its hash.
+ * Returns the valid ordinary session whose token id a request has in its body. No signature is needed, because the id is
+ * a secret itself: the store has only its hash.
  */
 export async function findSessionById(
   { store, now, sessionIdleMs }: CommandContext,
@@ -129,7 +141,8 @@ export async function findSessionById(
 ): Promise<LiveToken<SessionRecord> | undefined> {
   if (sessionTokenId === undefined) return undefined;
   const lookup = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
-  return liveSession(lookup, { now: now(), maxIdleMs: sessionIdleMs });
+  const live = liveSession(lookup, { now: now(), maxIdleMs: sessionIdleMs });
+  return live !== undefined && shortLivedReason(live.token) === undefined ? live : undefined;
 }
 
 function matchesCommandRoute(
@@ -155,7 +168,7 @@ export async function authenticateOneTimeToken(
   );
 }
 
-async function authenticateHawk<ValidToken extends { token: { uid: string; sealedHawkKey: string } }>(
+async function authenticateHawk<ValidToken extends LiveToken<SignInRecord>>(
   context: CommandContext,
   command: AuthenticatedCommand | 'touchSession',
   proof: HawkProof,
@@ -170,6 +183,8 @@ async function authenticateHawk<ValidToken extends { token: { uid: string; seale
   const lookup = await findToken(storedTokenId(tokenId));
   if (lookup === undefined) return undefined;
   auditAccount(lookup.token.uid);
+  const reason = shortLivedReason(lookup.token);
+  if (reason !== undefined && !SHORT_LIVED_COMMANDS[reason].includes(command)) return undefined;
   const url = new URL(context.publicUrl);
   const hawkRequest = { method, resource: path, host: url.hostname, port: portOf(url) };
   try {

@@ -1,13 +1,13 @@
 /** Commands that set up, check and remove two-step authentication. */
 
 import { toBase32 } from '../../../domain/accounts/base32.ts';
-import { isPairingSession } from '../../../domain/accounts/pairing-session.ts';
 import {
   isRecoveryKeyUsed,
   openSecurity,
   type Security,
   usableRecoveryKey,
 } from '../../../domain/accounts/security.ts';
+import { shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import {
   type CodeAttempt,
   codeBlockSeconds,
@@ -127,8 +127,8 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
 
 function checkCode(secondFactor: SecondFactor, attempt: CodeAttempt, token: SignInRecord): SecurityUpdate<CodeOutcome> {
   const { kind, now } = attempt;
-  // A pairing session soon ends, and the user could then neither sign in nor create new codes.
-  if (kind === 'backup' && secondFactor.backupHashes.length === 1 && isPairingSession(token))
+  // A short-lived session soon ends, and the user could then neither sign in nor create new codes.
+  if (kind === 'backup' && secondFactor.backupHashes.length === 1 && shortLivedReason(token) !== undefined)
     return { result: { outcome: 'last-backup-code' } };
   const retryAfterSeconds = codeBlockSeconds(secondFactor, kind, now);
   if (retryAfterSeconds > 0) return { result: { outcome: 'too-many-guesses', retryAfterSeconds } };

@@ -3,9 +3,13 @@
  * token.
  */
 
-import { isExpiredPairingSession, isPairingSession, PAIRING_REASON } from '../../../domain/accounts/pairing-session.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
+import {
+  isExpiredShortLivedSession,
+  isShortLivedReason,
+  shortLivedReason,
+} from '../../../domain/accounts/short-lived-session.ts';
 import type { SecondFactor } from '../../../domain/accounts/totp.ts';
 import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
@@ -34,7 +38,7 @@ export function createSessions(context: CommandContext): SessionCommands {
       const account = await raiseGenerationAfterRestore(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
       const serviceInEvent = reason === 'signin' ? service : undefined;
-      const origin = reason === PAIRING_REASON ? reason : undefined;
+      const origin = isShortLivedReason(reason) ? reason : undefined;
       // After a password reset, the recovery key is kept until the user signs in with the new password. A
       // `password_check` does not count, because the reset page sends it by itself after a lost response. The user may
       // not know yet that the reset succeeded, and would lose their data in a second reset without the key.
@@ -60,7 +64,7 @@ export function createSessions(context: CommandContext): SessionCommands {
         origin,
         passwordOnlyAt: now(),
       });
-      await tryPutDevice(context, { uid: account.uid, sessionStoredId: storedId, device });
+      if (origin === undefined) await tryPutDevice(context, { uid: account.uid, sessionStoredId: storedId, device });
       return { outcome: 'session', verified: account.verified, session: clientFields };
     },
 
@@ -89,9 +93,9 @@ async function destroySession(
   if (auth === undefined) return { outcome: 'invalid-token' };
   const { token, account } = auth;
   const storedId = otherTokenId === undefined ? token.storedId : storedTokenId(otherTokenId);
+  const mayDestroyOthers = !isPending(token) && shortLivedReason(token) === undefined;
+  if (storedId !== token.storedId && !mayDestroyOthers) return { outcome: 'invalid-token' };
   if (isPending(token)) {
-    // A pending session has not passed the second factor, so it may destroy only itself.
-    if (storedId !== token.storedId) return { outcome: 'invalid-token' };
     const isConsumed = await store.takeOneTimeToken(token.kind, storedId, { deadAt: now() });
     return { outcome: isConsumed ? 'destroyed' : 'invalid-token' };
   }
@@ -126,7 +130,7 @@ async function fetchKeys(
     const session = await store.sessionWithAccount(waitsFor, signedRequest.request);
     // The session is stored only once the user passes the second factor. Until then, the token is kept for a retry.
     if (session === undefined) return { outcome: 'unverified-account' };
-    if (session.token.deadAt !== null || isExpiredPairingSession(session.token, now()))
+    if (session.token.deadAt !== null || isExpiredShortLivedSession(session.token, now()))
       return { outcome: 'invalid-token' };
   }
   // The client has used the current password, so a recovery key that set this password is no longer needed.
@@ -156,13 +160,13 @@ export async function completePendingSession(
   const { kind, storedId, sealedHawkKey } = token;
   const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
   if (existing === undefined) {
-    const isPairing = isPairingSession(token);
-    const service = isPairing ? undefined : (token.payload ?? undefined);
+    const origin = shortLivedReason(token);
+    const service = origin === undefined ? (token.payload ?? undefined) : undefined;
     const events = await prepareSignIn(context, account, { service, request });
     // A session may change security settings only shortly after its `createdAt` (see `isRecentSignIn`). Count from now,
     // not from the password, so that a user who was slow to find their last backup code can still create new ones.
-    // Only a pairing session counts from the password.
-    const start = isPairing ? { createdAt: token.createdAt, origin: PAIRING_REASON } : { createdAt: now() };
+    // Only a short-lived session counts from the password.
+    const start = origin === undefined ? { createdAt: now() } : { createdAt: token.createdAt, origin };
     const credential = { storedId, sealedHawkKey, clientId: null, scope: null, ...start };
     await storeCredential(context, account, { credential, request, events });
   }

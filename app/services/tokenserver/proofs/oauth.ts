@@ -6,6 +6,7 @@ import { thunderbirdUser } from '../../../domain/assignments/account-users.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../domain/oauth/scopes.ts';
 import { verifyAccessToken } from '../../../platform/access-token-verifier.ts';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../platform/json-depth.ts';
+import { createExpiryCheck, type ValidityPeriod } from '../../../platform/validity-period.ts';
 import { TokenRefused } from '../token-errors.ts';
 import { type KeyId, parseNumericClaim, type VerifiedIdentity } from './proof.ts';
 import { KeyUnconfirmed } from './published-keys.ts';
@@ -30,6 +31,8 @@ interface OAuthOptions extends RemoteOptions {
   readonly issuer?: string | undefined;
   /** Verifies tokens of 64 hex digits remotely despite `issuer`. Set `limit` too. @default false */
   readonly acceptsOpaqueTokens?: boolean;
+  /** Whether the issuer is our own accounts service. Only its tokens can open the password history. @default false */
+  readonly isOwnIssuer?: boolean;
   /** The host part of user names (`UID@HOST`), the same as in BrowserID assertions. */
   readonly usersHost: string;
   /** ms since the epoch */
@@ -42,7 +45,8 @@ const accessToken = z.object({ sub: z.string(), client_id: z.string(), scope: z.
 export function createOAuthAuthenticator(
   options: OAuthOptions,
 ): (token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity> {
-  const { keys, issuer, acceptsOpaqueTokens = false, usersHost, now } = options;
+  const { keys, issuer, acceptsOpaqueTokens = false, isOwnIssuer = false, usersHost, now } = options;
+  const checkPasswordHistory = isOwnIssuer ? createPasswordHistoryCheck(now) : () => undefined;
   const callOAuthServer = createRemoteVerifier(options);
   const verifyRemotely = (token: string, keyId: KeyId | undefined): Promise<TokenGrant> => {
     rejectDeepJwt(token);
@@ -53,7 +57,9 @@ export function createOAuthAuthenticator(
     });
   };
   return async (token, keyId) => {
-    const grant = (await verifyJwt(token, { keys, issuer, now: now() })) ?? (await verifyRemotely(token, keyId));
+    const grant =
+      (await verifyJwt(token, { keys, issuer, now: now() }, checkPasswordHistory)) ??
+      (await verifyRemotely(token, keyId));
     const { user: uid, scopes, keysChangedAt, serverTime } = grant;
     const email = USER.test(uid) ? userForScopes(scopes, `${uid}@${usersHost}`) : undefined;
     if (email === undefined) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token is not for Sync' });
@@ -70,7 +76,20 @@ export function createOAuthAuthenticator(
       throw new TokenRefused('INVALID_KEYS_CHANGED_AT', {
         reason: 'the time in X-KeyID is not the one in the token: it must be in milliseconds',
       });
-    return { ...keyId, email, generation, deviceId: undefined };
+    return { ...keyId, email, generation, deviceId: undefined, passwordHistory: grant.passwordHistory };
+  };
+}
+
+/** Returns the period of a password history session's token. @throws TokenRefused if it has expired */
+type PasswordHistoryCheck = (claims: Readonly<Record<string, unknown>>) => ValidityPeriod | undefined;
+
+function createPasswordHistoryCheck(now: () => number): PasswordHistoryCheck {
+  const isExpired = createExpiryCheck(now);
+  return ({ sub, exp, password_history_at: startsAt }) => {
+    if (typeof startsAt !== 'number') return undefined;
+    const period = { startsAt, expiresAt: Number(exp) * 1000 };
+    if (!isExpired(`${sub} ${startsAt} ${exp}`, period)) return period;
+    throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the password history session has expired' });
   };
 }
 
@@ -84,6 +103,7 @@ function userForScopes(scopes: readonly string[], firefoxUser: string): string |
 async function verifyJwt(
   token: string,
   options: { readonly keys: JWTVerifyGetKey; readonly issuer: string | undefined; readonly now: number },
+  checkPasswordHistory: PasswordHistoryCheck,
 ): Promise<TokenGrant | undefined> {
   try {
     // The audience is the requesting client, so it is not checked. The scope identifies the service.
@@ -98,8 +118,11 @@ async function verifyJwt(
       generation: payload['fxa-generation'],
       keysChangedAt: payload['fxa-keysChangedAt'],
       serverTime: iat * 1000,
+      passwordHistory: checkPasswordHistory(payload),
     };
   } catch (cause) {
+    // The check remembers the expiry, in case the clock is set back.
+    if (cause instanceof errors.JWTExpired) checkPasswordHistory(cause.payload);
     if (cause instanceof errors.JWSInvalid || cause instanceof errors.JWKSNoMatchingKey) return undefined;
     // Without an issuer, the OAuth server decides about tokens with unknown keys.
     if (cause instanceof KeyUnconfirmed && options.issuer === undefined) return undefined;

@@ -1,12 +1,15 @@
 /** The identity established by a verified credential, and parsers for its claims and related headers. */
 
 import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments/decide-user.ts';
+import type { ValidityPeriod } from '../../../platform/validity-period.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';
 
 export interface VerifiedIdentity extends UserClaims {
   readonly email: string;
   /** The id of the requesting device, if the credential includes it. */
   readonly deviceId: string | undefined;
+  /** Set only if the credential comes from a password history session: how long it is valid. */
+  readonly passwordHistory?: ValidityPeriod | undefined;
 }
 
 /**

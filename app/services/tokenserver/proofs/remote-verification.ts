@@ -6,6 +6,7 @@ import { type Dispatcher, request } from 'undici';
 import * as z from 'zod';
 import { parseBoundedJson } from '../../../platform/json-depth.ts';
 import { createRateLimit } from '../../../platform/rate-limit.ts';
+import type { ValidityPeriod } from '../../../platform/validity-period.ts';
 import { TokenRefused } from '../token-errors.ts';
 
 const VERIFY_TIMEOUT_MS = 5000;
@@ -27,6 +28,8 @@ export interface TokenGrant {
   readonly keysChangedAt?: unknown;
   /** When the token was issued or verified, by the OAuth server's clock. In ms since the epoch, or 0 if unknown. */
   readonly serverTime: number;
+  /** Set only for our own issuer's token of a password history session: how long it is valid. */
+  readonly passwordHistory?: ValidityPeriod | undefined;
 }
 
 const verifiedToken = z.object({

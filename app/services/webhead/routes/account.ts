@@ -195,7 +195,9 @@ function login(service: WebheadService): Route {
       authPW: hex(64),
       originalLoginEmail: emailAddress.optional(),
       service: serviceName.optional(),
-      reason: reason.optional(),
+      reason: reason
+        .optional()
+        .describe('phone_pairing and password_history create a short-lived session for that purpose, without a device'),
       device: deviceInputSchema(service).optional(),
     }),
     response: z.object({ ...sessionFields, ...verificationFields, verified: z.boolean(), device: deviceResponse }),

@@ -3,12 +3,18 @@
 import * as z from 'zod';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import {
+  PASSWORD_HISTORY_REASON,
+  sessionPeriod,
+  shortLivedReason,
+} from '../../../domain/accounts/short-lived-session.ts';
 import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import { ACCESS_TOKEN_SECONDS_MAX } from '../../../domain/oauth/access-token.ts';
 import { decideAccessScope, decideRefreshScope, decideScope } from '../../../domain/oauth/authorization.ts';
 import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import { requestedScope } from '../../../domain/oauth/clients.ts';
-import { parseScopes, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
+import { parseScopes, SYNC_SCOPE, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
+import type { ValidityPeriod } from '../../../platform/validity-period.ts';
 import type { HawkProof, RequestContext } from '../../../storage/commands/values.ts';
 import { type LiveToken, liveOneTimeToken, liveRefreshToken } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
@@ -59,7 +65,7 @@ export function oauthTokenRoute(service: WebheadService, path: string): Route {
     method: 'POST',
     path,
     summary:
-      'Issues an access token for an authorization code, a refresh token or the session that signed the request.',
+      'Issues an access token for an authorization code, a refresh token or the session that signed the request. A password history session gets only an online token for the Sync scope, which expires with it.',
     authentication: 'optionalSessionToken',
     takesForms: true,
     body: z.discriminatedUnion('grant_type', [codeRedemption, refreshGrant, sessionGrant]),
@@ -231,6 +237,12 @@ async function grantToSession(service: WebheadService, { body, live, proof, cont
   if (live === undefined) throw serviceError('MISSING_AUTHENTICATION');
   if (service.clients.get(body.client_id)?.isBrowser !== true) throw serviceError('UNKNOWN_CLIENT');
   if (!live.account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
+  const passwordHistory =
+    shortLivedReason(live.token) === PASSWORD_HISTORY_REASON ? sessionPeriod(live.token) : undefined;
+  if (passwordHistory !== undefined && (body.access_type !== 'online' || body.scope !== SYNC_SCOPE))
+    throw serviceError('NOT_ALLOWED_FOR_SESSION');
+  const secondsLeft = passwordHistory && Math.floor((passwordHistory.expiresAt - service.now()) / 1000);
+  if (secondsLeft !== undefined && secondsLeft < 1) throw serviceError('INVALID_TOKEN');
   // An offline grant replaces a sign-in, so it names every scope that the client knows.
   const decide = body.access_type === 'online' ? decideAccessScope : decideScope;
   const decision = decide(service.clients, { clientId: body.client_id, scope: body.scope });
@@ -242,7 +254,8 @@ async function grantToSession(service: WebheadService, { body, live, proof, cont
       ...requested,
       account: live.account,
       sessionStoredId,
-      lifeSeconds: body.ttl,
+      lifeSeconds: Math.min(body.ttl, secondsLeft ?? body.ttl),
+      ...(passwordHistory && { passwordHistory }),
     })),
     auth_at: Math.floor(live.token.createdAt / 1000),
   });
@@ -269,6 +282,7 @@ interface AccessTokenInput {
   readonly scope: string;
   readonly sessionStoredId: string;
   readonly lifeSeconds: number;
+  readonly passwordHistory?: ValidityPeriod;
 }
 
 /** Rechecks the scopes before signing, because the operator may have withdrawn some since they were granted. */

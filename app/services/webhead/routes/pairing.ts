@@ -5,8 +5,8 @@
 
 import { hash, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
-import { isPairingSession, PAIRING_LIFETIME_MS } from '../../../domain/accounts/pairing-session.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import { PAIRING_REASON, SESSION_LIFETIME_MS, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { holderChain } from '../../../domain/oauth/holders.ts';
 import { liveSession } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
@@ -48,11 +48,11 @@ function createPairing({ pairingMailboxes, limiter, random, now }: PairingServic
     response: z.object({ id: z.string(), expiresInMs: z.int() }),
     errors: ['NOT_PAIRING_SESSION', 'UNVERIFIED_ACCOUNT'],
     handle: async ({ auth: { account, token }, body: { tokenHash }, context: { clientAddress } }) => {
-      if (!isPairingSession(token)) throw serviceError('NOT_PAIRING_SESSION');
+      if (shortLivedReason(token) !== PAIRING_REASON) throw serviceError('NOT_PAIRING_SESSION');
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       // If the caller chose the id, an onlooker could reopen an ended pairing for their own account.
       const id = random(ID_BYTES).toString('base64url');
-      const expiresAt = token.createdAt + PAIRING_LIFETIME_MS;
+      const expiresAt = token.createdAt + SESSION_LIFETIME_MS[PAIRING_REASON];
       const site = limiter.siteOf(clientAddress) ?? clientAddress;
       pairingMailboxes.add({ id, uid: account.uid, sessionStoredId: token.storedId, site, tokenHash, expiresAt });
       return { id, expiresInMs: expiresAt - now() };

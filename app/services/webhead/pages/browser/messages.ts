@@ -59,6 +59,9 @@ const ENGLISH = {
   commonPassword: 'This password is too easy to guess. Choose another, such as several unrelated words.',
   wrongCode: 'The code is incorrect or was already used. Try the next one, and check the clock of your phone.',
   tooManyCodes: 'Too many wrong codes. Wait a minute, then use a backup code, or try again later.',
+  lastBackupCode:
+    'You have only one backup code left. Use your authenticator app, or sign in on your account page and create new codes.',
+  nothingSynced: 'No device has synced with this account since it was created or reset, so it has no password history.',
   enterCode: 'Enter your code for two-step authentication to finish.',
   enterKey: 'Enter your recovery key to keep your synced data.',
   wrongKey: 'The recovery key is incorrect. It has 32 letters and digits, and only the newest key works.',
@@ -162,6 +165,10 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   tooManyCodes: 'Códigos errados demais. Espere um minuto e use um código de reserva, ou tente mais tarde.',
   enterCode: 'Digite seu código da autenticação em duas etapas para concluir.',
   enterKey: 'Digite sua chave de recuperação para manter seus dados sincronizados.',
+  lastBackupCode:
+    'Resta apenas um código de reserva. Use seu aplicativo autenticador, ou entre na página da sua conta e crie novos códigos.',
+  nothingSynced:
+    'Nenhum dispositivo sincronizou com esta conta desde que ela foi criada ou redefinida. Por isso, não há histórico de senhas.',
   wrongKey: 'A chave de recuperação está errada. Ela tem 32 letras e dígitos, e só a mais recente funciona.',
   keyUsed:
     'Seus dados sincronizados foram mantidos. A chave de recuperação foi usada: crie uma nova na página da sua conta.',

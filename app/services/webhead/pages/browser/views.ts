@@ -10,6 +10,8 @@ const FORM_VIEWS = [
   'reauthenticating',
   'pair-second-step',
   'pair-approve',
+  'history-sign-in',
+  'history-second-step',
 ] as const;
 type AccountView = 'confirming' | 'consent' | 'totp-setup' | 'saving' | 'signed-in' | 'signed-out';
 type PairingView = `pair-${'setup' | 'scan' | 'waiting' | 'ended'}` | `phone-${'status' | 'confirm' | 'number'}`;

@@ -5,11 +5,13 @@
 
 import { encodeQR } from 'qr';
 import type { AccountsClient, PairingRequest } from '../../../../../client/client.ts';
+import { PAIRING_REASON } from '../../../../../domain/accounts/short-lived-session.ts';
 import { browserLabel } from '../attached-clients.ts';
 import { authorize, fetchKeys, type Keys, type NewSession } from '../authorization.ts';
 import { element, field, onPress, onSubmit, UserFacingError } from '../form.ts';
 import { message } from '../messages.ts';
 import { isRejection } from '../retries.ts';
+import { runShortLivedSignIn } from '../short-lived-sign-in.ts';
 import { PUBLIC_URL } from '../start-page.ts';
 import { show } from '../views.ts';
 import {
@@ -23,7 +25,6 @@ import {
 import { type PairingMessageName, pairingMessage } from './messages.ts';
 import { type PhoneRequest, parsePhoneRequest } from './phone-request.ts';
 import { nextStatus, poll } from './polling.ts';
-import { runPairingSignIn } from './sign-in.ts';
 
 const WRONG_NUMBERS_MAX = 3;
 /** The page stops this long before its session expires, so that a phone that it has approved can redeem its code. */
@@ -110,7 +111,13 @@ export function runComputerPage(client: AccountsClient, query: URLSearchParams):
   element('scanned-in-tab').hidden = !isScanned;
   element('pair-sign-in').hidden = isScanned;
   history.replaceState(null, '', location.pathname);
-  runPairingSignIn(client, { email: query.get('email'), begin });
+  runShortLivedSignIn(client, {
+    reason: PAIRING_REASON,
+    passwordStep: { view: 'pair-setup', formId: 'pair-password' },
+    codeStep: { view: 'pair-second-step', formId: 'pair-code' },
+    email: query.get('email'),
+    begin,
+  });
   show('pair-setup');
 }
 

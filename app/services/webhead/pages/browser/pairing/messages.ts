@@ -8,8 +8,6 @@ const ENGLISH = {
   invalidRequest: 'The pairing was stopped, because the request is not that of Firefox for Android or iOS.',
   wrongNumber: 'That is not the number that the phone shows.',
   tooManyNumbers: 'The pairing was stopped after three wrong numbers. No device was connected.',
-  lastBackupCode:
-    'You have only one backup code left. Use your authenticator app, or sign in on your account page and create new codes.',
   signedIn: 'Firefox is signing in, and will then sync. You can close this page.',
   used: 'Another device has already used this QR code. If that was not you, cancel the pairing on the computer.',
   unknown: 'This QR code has expired, or the pairing was canceled. Create a new code on the computer.',
@@ -26,8 +24,6 @@ const BRAZILIAN_PORTUGUESE: Record<PairingMessageName, string> = {
   invalidRequest: 'O pareamento foi interrompido, porque a solicitação não é do Firefox para Android ou iOS.',
   wrongNumber: 'Esse não é o número que o celular mostra.',
   tooManyNumbers: 'O pareamento foi interrompido após três números errados. Nenhum dispositivo foi conectado.',
-  lastBackupCode:
-    'Resta apenas um código de reserva. Use seu aplicativo autenticador, ou entre na página da sua conta e crie novos códigos.',
   signedIn: 'O Firefox está entrando e vai sincronizar em seguida. Você pode fechar esta página.',
   used: 'Outro dispositivo já usou este código QR. Se não foi você, cancele o pareamento no computador.',
   unknown: 'Este código QR expirou ou o pareamento foi cancelado. Crie um novo código no computador.',

@@ -1,7 +1,7 @@
 /** The phone's side of a pairing: it names the account, shows a number, and hands the computer's code to Firefox. */
 
 import type { AccountsClient } from '../../../../../client/client.ts';
-import { PAIRING_LIFETIME_MS } from '../../../../../domain/accounts/pairing-session.ts';
+import { PAIRING_REASON, SESSION_LIFETIME_MS } from '../../../../../domain/accounts/short-lived-session.ts';
 import { findFirefox, isAndroid, reloadOnceOnAndroid, sendGrantToPhone } from '../firefox.ts';
 import { element, onPress, runAction, UserFacingError } from '../form.ts';
 import { message } from '../messages.ts';
@@ -97,9 +97,8 @@ export function runPhonePage(client: AccountsClient, query: URLSearchParams, ini
   };
 
   const receiveGrant = async (qrCode: PairingQrCode): Promise<PairingMessageName> => {
-    const status = await nextStatus(client, { id: qrCode.id, deadline: Date.now() + PAIRING_LIFETIME_MS }, [
-      'requested',
-    ]);
+    const deadline = Date.now() + SESSION_LIFETIME_MS[PAIRING_REASON];
+    const status = await nextStatus(client, { id: qrCode.id, deadline }, ['requested']);
     if (status?.message === undefined) return 'unknown';
     const grant = await decryptMessage(qrCode, 'response', status.message);
     if (typeof grant['code'] !== 'string' || grant['state'] !== scan.state) return 'invalidResponse';

@@ -1,0 +1,77 @@
+/**
+ * Short-lived sessions, which a login creates for one purpose: to pair a phone, or to open the password history. Their
+ * expiry is derived from the stored record. Uses no Node APIs, because the pages' scripts import it.
+ */
+
+import { MINUTE_MS } from '../../platform/durations.ts';
+import { isWithinPeriod, type ValidityPeriod } from '../../platform/validity-period.ts';
+
+export const PAIRING_REASON = 'phone_pairing';
+export const PASSWORD_HISTORY_REASON = 'password_history';
+
+/**
+ * The `reason` of a login that creates a short-lived session. It is stored as the session's `origin`, and before the
+ * second factor as the pending session's `payload`, where no service name can equal it.
+ */
+export type ShortLivedReason = typeof PAIRING_REASON | typeof PASSWORD_HISTORY_REASON;
+
+/** Counted from the password, even if a second factor follows. */
+export const SESSION_LIFETIME_MS: Readonly<Record<ShortLivedReason, number>> = {
+  [PAIRING_REASON]: 5 * MINUTE_MS,
+  [PASSWORD_HISTORY_REASON]: 10 * MINUTE_MS,
+};
+
+const COMMON_PATHS = [
+  '/v1/session/verify/totp',
+  '/v1/session/verify/recoveryCode',
+  '/v1/session/status',
+  '/v1/session/destroy',
+  '/v1/account/scoped-key-data',
+];
+
+/** The only routes that accept each kind of session. */
+const ALLOWED_PATHS: Readonly<Record<ShortLivedReason, readonly string[]>> = {
+  [PAIRING_REASON]: [
+    ...COMMON_PATHS,
+    '/v1/pairing',
+    '/v1/pairing/request',
+    '/v1/pairing/response',
+    '/v1/oauth/authorization',
+    '/v1/authorization',
+  ],
+  [PASSWORD_HISTORY_REASON]: [...COMMON_PATHS, '/v1/oauth/token', '/v1/token'],
+};
+
+/** A session or a pending session. */
+interface SignIn {
+  readonly createdAt: number;
+  readonly origin?: string | undefined;
+  readonly payload?: string | null;
+}
+
+export function isShortLivedReason(reason: string | null | undefined): reason is ShortLivedReason {
+  return reason === PAIRING_REASON || reason === PASSWORD_HISTORY_REASON;
+}
+
+/** @returns undefined for an ordinary session */
+export function shortLivedReason({ origin, payload }: SignIn): ShortLivedReason | undefined {
+  const reason = origin ?? payload;
+  return isShortLivedReason(reason) ? reason : undefined;
+}
+
+/** @returns undefined for an ordinary session */
+export function sessionPeriod(signIn: SignIn): ValidityPeriod | undefined {
+  const reason = shortLivedReason(signIn);
+  return reason && { startsAt: signIn.createdAt, expiresAt: signIn.createdAt + SESSION_LIFETIME_MS[reason] };
+}
+
+export function isExpiredShortLivedSession(signIn: SignIn, now: number): boolean {
+  const period = sessionPeriod(signIn);
+  return period !== undefined && !isWithinPeriod(period, now);
+}
+
+/** Whether a session may authenticate a request. @param path relative to the public URL */
+export function mayUseRoute(signIn: SignIn, path: string): boolean {
+  const reason = shortLivedReason(signIn);
+  return reason === undefined || ALLOWED_PATHS[reason].includes(path);
+}
