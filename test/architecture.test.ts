@@ -195,6 +195,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     // It restores the file of the storage service.
     'services/syncstorage/lease/meta-global.ts',
     'services/syncstorage/store/database.ts',
+    'services/syncstorage/store/password-history/schema.ts',
     'services/syncstorage/times.ts',
     // It edits the token server's list of users.
     'services/tokenserver/allowed-users.ts',

@@ -11,6 +11,7 @@ import type { DatabaseSync } from 'node:sqlite';
 import * as z from 'zod';
 import { isUnfinished, parseMetaGlobal } from '../../services/syncstorage/lease/meta-global.ts';
 import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
+import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-history/schema.ts';
 
 /** Encodes to 12 base64url characters, like the ids that clients generate. */
 const SYNC_ID_BYTES = 9;
@@ -47,6 +48,10 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
   const insertNeeded = database.prepare('INSERT INTO needed (uid) VALUES (?)');
   return inTransaction(database, () => {
     for (const uid of users) insertNeeded.run(uid);
+    // Otherwise versions that were erased after the backup would return. The users' off switches stay as they are now.
+    database.exec(ERASE_ALL_HISTORIES);
+    if (hasNewer)
+      database.exec('INSERT OR REPLACE INTO main.passwordHistoryAccounts SELECT * FROM newer.passwordHistoryAccounts');
     // Discard unfinished batch uploads.
     database.exec('DELETE FROM main.batches; DELETE FROM main.batchRecords');
     if (hasNewer) database.exec(KEEP_USERS_MISSING_FROM_BACKUP);

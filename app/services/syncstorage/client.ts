@@ -14,6 +14,7 @@ export const STORAGE_CALLS = {
   tokenRevocation: '/v1/token-revocation',
   ownership: '/v1/ownership',
   conflicts: '/v1/conflicts',
+  accountDeletion: '/v1/account-deletion',
 } as const;
 
 /** An account has one storage user per application that stores separate data. */
@@ -34,6 +35,7 @@ const ownershipResponse = z.object({
   /** Those of `uids` that have another owner. */
   foreignUids: z.array(z.int()).default([]),
 });
+export const accountDeletionInput = z.strictObject({ owner });
 export const lastUploadInput = z.strictObject({ uid: storageUser.shape.uid });
 const lastUploadResponse = z.object({ uploadedAt: z.int().nullable().default(null) });
 export const CONFLICTS_MAX = 100;
@@ -61,6 +63,8 @@ export interface StorageClient {
    * @returns false, without deleting anything, if any user belongs to another node
    */
   deleteData(users: readonly StorageUser[]): Promise<boolean>;
+  /** Deletes what the node stores for a deleted account instead of a uid: the off switch of its password history. */
+  forgetAccount(owner: string): Promise<void>;
   /**
    * Blocks further uploads with these users' earlier tokens.
    * @returns false, without changing anything, if any user belongs to another node
@@ -100,6 +104,7 @@ export function createStorageClient(caller: ServiceCaller): StorageClient {
     lastUpload: async (uid) =>
       lastUploadResponse.parse(await callIfSupported(STORAGE_CALLS.lastUpload, { uid })).uploadedAt,
     deleteData: async (users) => (await call(STORAGE_CALLS.deletion, users)) !== undefined,
+    forgetAccount: async (owner) => void (await callIfSupported(STORAGE_CALLS.accountDeletion, { owner })),
     revoke: async (users) => (await call(STORAGE_CALLS.revocation, users)) !== undefined,
     revokeTokens: async (users, before) => (await call(STORAGE_CALLS.tokenRevocation, users, before)) !== undefined,
   };

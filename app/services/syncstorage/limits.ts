@@ -43,6 +43,10 @@ export const INTERNAL_LIMITS = {
   userCollections: 100,
   /** Uncommitted batches per user. An interrupted sync leaves a batch behind for two hours. */
   userBatches: 200,
+  /** A user's password history, counted like the quota but outside it. This holds about 13,000 versions. */
+  passwordHistoryBytes: 10 * MIB,
+  /** Earlier `crypto/keys` records per user. Only a fresh start of Sync replaces that record. */
+  passwordHistoryKeys: 50,
   /**
    * An upload with more records than this is rejected entirely. In a smaller upload, records beyond `max_post_records`
    * are reported as failed.

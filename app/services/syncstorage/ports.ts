@@ -3,6 +3,8 @@
  * and are 0 for missing resources.
  */
 
+import type { PasswordHistoryPage } from '../../domain/password-history/api.ts';
+
 /**
  * Asynchronous work, which scheduler.ts runs. It yields a promise to wait for it, or nothing to let other
  * users' requests run. If the promise rejects, the `yield` throws its error. Unlike an async function, a task that
@@ -172,6 +174,26 @@ export interface UserOperations {
   updateLease(caller: Caller): Task;
 }
 
+export interface HistoryCaller extends Caller {
+  readonly owner: string;
+}
+
+/** A keyset cursor in the password history. */
+export type HistoryCursor = readonly [replacedAt: number, row: number];
+
+/** Unlike the other results, it has times in ms. */
+export interface HistoryPage extends Omit<PasswordHistoryPage, 'nextOffset'> {
+  readonly next: HistoryCursor | undefined;
+}
+
+/** These run as the user's tasks, and are durable on return. Erasure and the switch apply to all the owner's uids. */
+export interface PasswordHistoryOperations {
+  page(caller: HistoryCaller, after: HistoryCursor | undefined): Task<HistoryPage>;
+  erase(caller: HistoryCaller): Task;
+  /** Turning the history off also erases it. */
+  setEnabled(caller: HistoryCaller, isEnabled: boolean): Task;
+}
+
 /** What dbwriters and the service itself can do. These are idempotent, and may run beside a user's tasks. */
 export interface AdminOperations {
   usageOf(uid: number): Promise<Usage['collections']>;
@@ -180,11 +202,14 @@ export interface AdminOperations {
    * because a restore advances those.
    */
   lastUploadOf(uid: number): Promise<number>;
+  /** Also erases the password history. */
   deleteData(uid: number): Promise<void>;
+  /** Deletes the password history's off switch of a deleted account. */
+  forgetAccount?(owner: string): Promise<void>;
   ownerOf(uid: number): Promise<string | null>;
   /** Lists the owner's uids that have data, at most `OWNED_UIDS_MAX`. */
   uidsOf(owner: string): Promise<readonly number[]>;
-  /** Rejects uploads with the uid's earlier tokens, and expires its open batches. */
+  /** Rejects uploads with the uid's earlier tokens, expires its open batches, and erases its password history. */
   revokeUploads(uid: number): Promise<void>;
   /** Rejects callers whose `validAt` is earlier than `before`. An earlier time than the stored one has no effect. */
   revokeTokens(uid: number, before: number): Promise<void>;
@@ -198,6 +223,8 @@ export interface AdminOperations {
 export interface RecordStore {
   readonly users: UserOperations;
   readonly admin: AdminOperations;
+  /** Undefined unless the store records a password history. */
+  readonly passwordHistory?: PasswordHistoryOperations | undefined;
   /** This node's former URLs, followed by its current URL. */
   readonly addresses: readonly string[];
   /** The per-user quota, or undefined for no limit. */

@@ -8,7 +8,15 @@ import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
-import { callInput, lastUploadInput, ownershipInput, STORAGE_CALLS, sumUsage, WRONG_NODE_STATUS } from './client.ts';
+import {
+  accountDeletionInput,
+  callInput,
+  lastUploadInput,
+  ownershipInput,
+  STORAGE_CALLS,
+  sumUsage,
+  WRONG_NODE_STATUS,
+} from './client.ts';
 import type { Conflicts } from './conflicts.ts';
 import type { RecordStore } from './ports.ts';
 import { fromSyncTime } from './times.ts';
@@ -85,6 +93,13 @@ export function registerServiceCalls(app: FastifyInstance, options: ServiceCallO
       if (data === undefined) throw httpError(400, 'wrong input');
       const time = await admin.lastUploadOf(data.uid);
       return { uploadedAt: time === 0 ? null : fromSyncTime(time) };
+    });
+    scope.post(STORAGE_CALLS.accountDeletion, async (request) => {
+      verifier.verify(request);
+      const { data } = accountDeletionInput.safeParse(request.body);
+      if (data === undefined) throw httpError(400, 'wrong input');
+      await admin.forgetAccount?.(data.owner);
+      return {};
     });
     scope.post(STORAGE_CALLS.conflicts, async (request) => {
       verifier.verify(request);

@@ -98,6 +98,7 @@ function openSqliteStore(file: string, config: SyncstorageConfig, log: Log): Rec
     const store = createSqliteStore(database, {
       address: config.SYNCSTORAGE_PUBLIC_URL,
       quotaBytes: quotaMib === undefined ? undefined : quotaMib * MIB,
+      passwordHistoryDays: config.SYNCSTORAGE_PASSWORD_HISTORY_DAYS,
       now: () => toSyncTime(Date.now()),
       file,
       log,

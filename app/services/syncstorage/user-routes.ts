@@ -9,6 +9,7 @@ import { rootAndPrefix } from '../../platform/path-prefix.ts';
 import { StorageRefused, unavailable } from './errors.ts';
 import { createRequestHandler, type RequestHandlerOptions } from './request-handler.ts';
 import { infoRoutes } from './routes/info.ts';
+import { checkRouteAllowed, passwordHistoryRoutes } from './routes/password-history.ts';
 import { readingRoutes } from './routes/reading.ts';
 import type { RouteOptions, UserRoutes } from './routes/routes.ts';
 import { writingRoutes } from './routes/writing.ts';
@@ -33,7 +34,12 @@ interface Route {
 }
 
 export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptions): void {
-  const routes = listRoutes({ ...infoRoutes(options), ...readingRoutes(options), ...writingRoutes(options) });
+  const routes = listRoutes({
+    ...infoRoutes(options),
+    ...readingRoutes(options),
+    ...writingRoutes(options),
+    ...passwordHistoryRoutes(options),
+  });
   const routesByPath = Map.groupBy(routes, ({ path }) => path);
   const serve = createRequestHandler(options);
   // A proxy may or may not strip the path of the node's URL, so each route exists both with and without that prefix.
@@ -41,12 +47,13 @@ export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptio
   for (const prefix of prefixes) {
     for (const [path, pathRoutes] of routesByPath) {
       const url = `${prefix}/1.5/:uid${path}`;
-      for (const { method, handle } of pathRoutes) {
+      for (const route of pathRoutes) {
+        const { method, handle } = route;
         app.route({
           method,
           url,
           // Authenticate before reading the body, so that a rejected request uses no memory.
-          onRequest: (request) => authenticateUser(request, options),
+          onRequest: (request) => authenticateUser(request, route, options),
           // `serve` returns nothing and sends the response when it is ready. An async handler would have to stay
           // pending until then, because Fastify sends an empty response for a handler that resolves without one.
           handler: (request, reply) => serve(request, reply, handle),
@@ -76,15 +83,28 @@ function rejectOtherMethods(app: FastifyInstance, url: string, routes: readonly 
   app.route({ method: otherMethods, url, onRequest: rejectMethod, handler: rejectMethod });
 }
 
-async function authenticateUser(request: FastifyRequest, { authenticate }: UserRouteOptions): Promise<void> {
+async function authenticateUser(
+  request: FastifyRequest,
+  route: Route,
+  { authenticate }: UserRouteOptions,
+): Promise<void> {
   const { uid } = request.params as { uid: string };
   if (!UID.test(uid)) throw new StorageRefused('no such user', { statusCode: 404 });
   if (CRASHING_CLIENT.test(request.headers['user-agent'] ?? '')) throw unavailable('the client would crash');
   const caller = await authenticate(request);
   if (caller.uid !== Number(uid)) throw new StorageRefused('the token is for another user', { statusCode: 401 });
+  checkRouteAllowed(request, caller, route);
   // The request pipeline fills in `slot` and `onAbort` later.
-  const { validAt, owner, tokenId } = caller;
-  request.user = { uid: caller.uid, validAt, owner, tokenId, slot: undefined, onAbort: undefined };
+  const { validAt, owner, tokenId, isPasswordHistorySignIn = false } = caller;
+  request.user = {
+    uid: caller.uid,
+    validAt,
+    owner,
+    tokenId,
+    isPasswordHistorySignIn,
+    slot: undefined,
+    onAbort: undefined,
+  };
 }
 
 /**

@@ -153,7 +153,10 @@ function createSweep({
     const supersededUids = isSuperseded(previousUid, { uid, user }) ? [previousUid] : [];
     const toDelete = [...supersededUids, ...(isAccountDeleted ? [uid] : [])].map((oldUid) => ({ uid: oldUid, node }));
     if (toDelete.length > 0) await client.deleteData(toDelete);
-    if (isAccountDeleted && user?.generation === RETIRED_GENERATION) await deleteOwnedData(client, email);
+    if (isAccountDeleted && user?.generation === RETIRED_GENERATION) {
+      await deleteOwnedData(client, email);
+      await client.forgetAccount(ownerOf(email));
+    }
     if (isAccountDeleted) retainedUidByUser.delete(email);
     else retainedUidByUser.set(email, uid);
     processedUids.add(uid);

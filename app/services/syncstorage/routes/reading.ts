@@ -15,7 +15,9 @@ export function readingRoutes({ store: { users }, report }: RouteOptions): UserR
   const leased = withLease(users);
   return {
     *'GET /storage/:collection/:id'(request, reply, user) {
-      const record = yield* leased.record(targetOf(request, user), recordIdParam(request));
+      // The password history page is no device, so its reads must not make the lease trust its token.
+      const source = request.user?.isPasswordHistorySignIn ? users : leased;
+      const record = yield* source.record(targetOf(request, user), recordIdParam(request));
       checkConditions(request, record?.modified ?? 0);
       if (record === undefined) throw new NoSuchRecord();
       sendJson(reply, record.modified, serializeRecord(record));

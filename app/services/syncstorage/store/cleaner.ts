@@ -22,6 +22,8 @@ export interface Cleaner {
   clean(): boolean;
   /** Removes the records of a user's deleted collections until `bytes` bytes are freed or no such records remain. */
   reclaim(uid: number, bytes: number): Steps;
+  /** Removes all records of a deleted collection. */
+  finishDeletion(collectionId: number): Steps;
 }
 
 /** @param now hundredths of a second since the epoch */
@@ -32,6 +34,7 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
   const deleteBatchRecords = prepareDeletion(database, 'batchRecords', 'batch = ?');
   const selectDeletedCollection = database.prepare('SELECT number FROM deletedCollections LIMIT 1');
   const selectUserDeletedCollection = database.prepare('SELECT number FROM deletedCollections WHERE uid = ? LIMIT 1');
+  const findDeletedCollection = database.prepare('SELECT 1 FROM deletedCollections WHERE number = ?');
   const deleteCollectionRow = database.prepare('DELETE FROM deletedCollections WHERE number = ?');
   // Records that expired before this cutoff can be deleted. The cutoff is normally the current time. If a batch upload
   // is committed but not yet applied, the cutoff is its commit time, because the batch may extend the TTL of a record
@@ -91,6 +94,12 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
         const collectionId = selectUserDeletedCollection.get(uid)?.['number'];
         if (collectionId === undefined) return;
         freed += inTransaction(database, () => cleanCollection(Number(collectionId)));
+        yield;
+      }
+    },
+    *finishDeletion(collectionId) {
+      while (findDeletedCollection.get(collectionId) !== undefined) {
+        inTransaction(database, () => cleanCollection(collectionId));
         yield;
       }
     },

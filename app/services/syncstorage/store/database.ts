@@ -2,6 +2,7 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { prepareCommitStep } from './commits.ts';
+import { PASSWORD_HISTORY_TABLES } from './password-history/schema.ts';
 import { inTransaction } from './steps.ts';
 
 export { inTransaction };
@@ -88,7 +89,8 @@ const COMPATIBLE_TABLES = `
   CREATE TABLE IF NOT EXISTS revokedTokens (uid INTEGER PRIMARY KEY, revokedBefore INTEGER NOT NULL) STRICT;
   CREATE TABLE IF NOT EXISTS owners (uid INTEGER PRIMARY KEY, owner TEXT NOT NULL) STRICT;
   CREATE INDEX IF NOT EXISTS ownersByName ON owners (owner);
-  CREATE TABLE IF NOT EXISTS leases (uid INTEGER PRIMARY KEY, lease TEXT NOT NULL) STRICT`;
+  CREATE TABLE IF NOT EXISTS leases (uid INTEGER PRIMARY KEY, lease TEXT NOT NULL) STRICT;
+  ${PASSWORD_HISTORY_TABLES}`;
 
 /** The file was written by a newer release. Nothing was changed. */
 export class RecordsRefused extends Error {

@@ -24,7 +24,8 @@ export function createOwners(database: DatabaseSync, onFailure: (error: unknown)
   const insert = database.prepare('INSERT INTO owners (uid, owner) VALUES (?, ?)');
   const selectUids = database.prepare(
     `SELECT uid FROM owners WHERE owner = ? AND (EXISTS (SELECT 1 FROM collections WHERE uid = owners.uid)
-       OR EXISTS (SELECT 1 FROM batches WHERE uid = owners.uid AND startedAt > 0)) LIMIT ${OWNED_UIDS_MAX}`,
+       OR EXISTS (SELECT 1 FROM batches WHERE uid = owners.uid AND startedAt > 0)
+       OR EXISTS (SELECT 1 FROM passwordHistories WHERE uid = owners.uid)) LIMIT ${OWNED_UIDS_MAX}`,
   );
   const cache = new LRUCache<number, string>({ max: CACHED_OWNERS_MAX });
   const ownerOf = (uid: number) => (select.get(uid)?.['owner'] ?? null) as string | null;

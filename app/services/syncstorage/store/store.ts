@@ -5,6 +5,7 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
+import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
 import type { Log } from '../../../platform/log.ts';
 import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite-open-files.ts';
 import { type WriteLock, watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
@@ -26,6 +27,9 @@ import { createFlusher, type Flusher, type FlushFile } from './flusher.ts';
 import { createStorageHealth } from './health.ts';
 import { createLeases, type Leases } from './leases.ts';
 import { createOwners, type Owners } from './owners.ts';
+import { createHistoryOperations } from './password-history/operations.ts';
+import { hasHistory, startRecording } from './password-history/recording.ts';
+import { createHistoryRemoval, type HistoryRemoval } from './password-history/removal.ts';
 import { createStorageReader, type StorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
 import { journalStatementsInMemory } from './steps.ts';
@@ -40,6 +44,8 @@ interface SqliteOptions {
   /** This node's URL. */
   readonly address: string;
   readonly quotaBytes: number | undefined;
+  /** 0 erases the password history. @default - records nothing, but existing versions still expire */
+  readonly passwordHistoryDays?: number | undefined;
   /** Hundredths of a second since the epoch. */
   readonly now: () => number;
   /** @default fdatasync */
@@ -58,6 +64,7 @@ interface Dependencies {
   readonly revoked: RevokedUsers;
   readonly owners: Owners;
   readonly leases: Leases;
+  readonly history: HistoryRemoval;
   readonly writeLock: WriteLock;
   readonly flush: Flusher['flush'];
   readonly isFlushed: Flusher['isFlushed'];
@@ -68,7 +75,15 @@ interface Dependencies {
 /** Closing the store closes the database. The store exposes its `writer` so that tests can set up data directly. */
 export function createSqliteStore(
   database: DatabaseSync,
-  { address, quotaBytes, now, flushFile, file = database.location() ?? ':memory:', log }: SqliteOptions,
+  {
+    address,
+    quotaBytes,
+    passwordHistoryDays,
+    now,
+    flushFile,
+    file = database.location() ?? ':memory:',
+    log,
+  }: SqliteOptions,
 ): RecordStore & { readonly writer: StorageWriter; readonly openFiles: OpenFiles } {
   const openFiles = watchOpenFiles(database, { file, log });
   journalStatementsInMemory(database);
@@ -89,23 +104,31 @@ export function createSqliteStore(
   const owners = createOwners(database, writeLock.noteFailure);
   const leases = createLeases(database);
   const health = createStorageHealth(database, { now: () => performance.now() });
+  const historySettings = startRecording(database, passwordHistoryDays, now);
+  const { days = 0, recordingSince = null } = historySettings ?? {};
+  const history = createHistoryRemoval(database, days, now);
+  const deps = {
+    reader,
+    writer,
+    batches,
+    cleaner,
+    revoked,
+    owners,
+    leases,
+    history,
+    writeLock,
+    flush,
+    isFlushed,
+    quotaBytes,
+    now,
+  };
+  const prepareAccess = createAccessCheck(deps);
   return {
-    users: writes.wrap(
-      createUserOperations({
-        reader,
-        writer,
-        batches,
-        cleaner,
-        revoked,
-        owners,
-        leases,
-        writeLock,
-        flush,
-        isFlushed,
-        quotaBytes,
-        now,
-      }),
-    ),
+    users: writes.wrap(createUserOperations(deps)),
+    passwordHistory:
+      recordingSince === null
+        ? undefined
+        : writes.wrapHistory(createHistoryOperations(database, { ...deps, days, recordingSince, prepareAccess })),
     admin: {
       usageOf: async (uid) => reader.usage(uid),
       lastUploadOf: async (uid) => reader.lastUpload(uid),
@@ -114,11 +137,17 @@ export function createSqliteStore(
       deleteData: (uid) =>
         durably(uid, () => {
           writer.deleteCollections(uid);
+          history.erase(uid);
           leases.remove(uid);
         }),
-      revokeUploads: (uid) => durably(uid, () => revoked.add([uid])),
+      forgetAccount: (owner) => durably(PROBE_UID, () => history.forgetAccount(owner)),
+      revokeUploads: (uid) =>
+        durably(uid, () => {
+          revoked.add([uid]);
+          history.erase(uid);
+        }),
       revokeTokens: (uid, before) => durably(uid, () => revoked.revokeTokens(uid, before)),
-      clean: () => writes.run(cleaner.clean),
+      clean: () => writes.run(() => [historySettings !== undefined && history.clean(), cleaner.clean()].includes(true)),
       ping: async () => {
         openFiles.check();
         uncachedReader.userModified(PROBE_UID);
@@ -139,13 +168,13 @@ export function createSqliteStore(
   };
 }
 
-function createUserOperations(deps: Dependencies): UserOperations {
-  const { reader, writer, batches, cleaner, revoked, owners, leases, writeLock, flush, isFlushed } = deps;
-  /**
-   * The first step of every operation. It checks that the caller may use the uid, and ensures that the user's earlier
-   * writes are durable and fully applied.
-   */
-  function* prepareAccess(caller: Caller): Task {
+/**
+ * Returns the first step of every operation. It checks that the caller may use the uid, and ensures that the user's
+ * earlier writes are durable and fully applied.
+ */
+function createAccessCheck(deps: Dependencies): (caller: Caller) => Task {
+  const { writer, revoked, owners, leases, flush, isFlushed } = deps;
+  return function* prepareAccess(caller) {
     const { uid } = caller;
     // The flush of the user's last write may have failed, and administrative writes do not wait in the user's queue.
     while (!isFlushed(uid)) yield flush(uid);
@@ -155,7 +184,17 @@ function createUserOperations(deps: Dependencies): UserOperations {
     checkLease(caller.leaseUpdate, leases.textOf(uid));
     // A crash or a full disk may have interrupted the user's last batch.
     yield* writer.applyCommittedBatch(uid);
-  }
+  };
+}
+
+function createUserOperations(deps: Dependencies): UserOperations {
+  const { reader, writer, batches, cleaner, revoked, leases, history, writeLock, flush } = deps;
+  const prepareAccess = createAccessCheck(deps);
+  /** `purge` deletes like a client, and so can a device that still has a token for a revoked uid. */
+  const discardHistoryIfAbandoned = (caller: Caller) => {
+    const { uid, validAt } = caller;
+    if (validAt === OPERATOR_VALID_AT || areUploadsRevoked(caller, revoked.revokedAt(uid))) history.discard(uid);
+  };
   /**
    * Stores a write's lease, and makes both durable. They are separate transactions, which is safe: after a crash
    * between them, the client has no response, and the lease's rules check the stored `meta/global`.
@@ -171,13 +210,14 @@ function createUserOperations(deps: Dependencies): UserOperations {
    * Finishes a write, and applies the batch that it committed, if any. Applying needs no second flush, because it is
    * repeated after a crash.
    */
-  function* flushAndApply(caller: Caller): Task {
-    const { uid } = caller;
-    yield* finishWrite(caller);
+  function* flushAndApply(target: Target): Task {
+    yield* finishWrite(target);
     const waitAfter = writeLock.createWaiter();
     for (;;) {
       try {
-        return yield* writer.applyCommittedBatch(uid);
+        yield* writer.applyCommittedBatch(target.uid);
+        if (hasHistory(target.collection)) discardHistoryIfAbandoned(target);
+        return;
       } catch (error) {
         yield waitAfter(error);
       }
@@ -240,6 +280,8 @@ function createUserOperations(deps: Dependencies): UserOperations {
       // Deleting a collection frees quota at once, but its records stay on disk until they are cleaned up. To bound
       // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads help too.
       yield* cleaner.reclaim(target.uid, Math.max(addedBytes, 1));
+      // Likewise, the password history can exceed its limits only by what the last writes have replaced.
+      if (hasHistory(target.collection)) yield* history.trim(target.uid);
       recheckRevocation(target);
       const { changes, batch, isLast } = upload;
       if (!isLast) {
@@ -265,6 +307,7 @@ function createUserOperations(deps: Dependencies): UserOperations {
       yield* prepareAccess(caller);
       check(reader.userModified(caller.uid));
       const time = writer.deleteCollections(caller.uid);
+      discardHistoryIfAbandoned(caller);
       if (caller.leaseUpdate === undefined) leases.remove(caller.uid);
       yield* finishWrite(caller);
       return time;

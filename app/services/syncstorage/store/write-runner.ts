@@ -3,7 +3,7 @@
 import { explainWriteError, findSqliteError, isBusyError } from '../../../storage/sqlite-errors.ts';
 import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
 import type { WriteLock } from '../../../storage/sqlite-write-lock.ts';
-import type { Task, UserOperations } from '../ports.ts';
+import type { PasswordHistoryOperations, Task, UserOperations } from '../ports.ts';
 
 interface Dependencies {
   readonly file: string;
@@ -15,6 +15,7 @@ interface WriteRunner {
   /** Runs a write that is safe to repeat. */
   run<Value>(write: () => Value | Promise<Value>): Promise<Value>;
   wrap(users: UserOperations): UserOperations;
+  wrapHistory(history: PasswordHistoryOperations): PasswordHistoryOperations;
 }
 
 interface StartedTask<Result> {
@@ -67,6 +68,11 @@ export function createWriteRunner({ file, openFiles, writeLock }: Dependencies):
       delete: (target, deletion) => runTask(() => users.delete(target, deletion)),
       deleteAll: (caller, check) => runTask(() => users.deleteAll(caller, check)),
       updateLease: (caller) => runTask(() => users.updateLease(caller)),
+    }),
+    wrapHistory: (history) => ({
+      page: (caller, after) => runTask(() => history.page(caller, after)),
+      erase: (caller) => runTask(() => history.erase(caller)),
+      setEnabled: (caller, isEnabled) => runTask(() => history.setEnabled(caller, isEnabled)),
     }),
   };
 }

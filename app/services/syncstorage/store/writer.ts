@@ -141,8 +141,10 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
       }),
     deleteCollections: (uid, collection = undefined) =>
       inTransaction(database, () => {
+        // The password history's trigger reads the timestamp, so it comes first.
+        const { modified } = allocateTimestamp(uid);
         for (const statement of [discardBatches, markDeleted, deleteCollection]) statement.run(uid, collection ?? null);
-        return allocateTimestamp(uid).modified;
+        return modified;
       }),
     *applyCommittedBatch(uid) {
       if (!usersWithPendingCommit.has(uid)) return;

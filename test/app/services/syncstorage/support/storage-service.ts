@@ -40,6 +40,7 @@ export type SendRequest = (
 interface ServiceOptions {
   /** The per-user quota. */
   readonly quotaBytes?: number;
+  readonly passwordHistoryDays?: number | undefined;
   /** The database file. Defaults to an in-memory database, which is much faster. */
   readonly file?: string;
   /** The address of the node. */
@@ -57,12 +58,12 @@ interface ServiceOptions {
 }
 
 export function openStorageService(options: ServiceOptions = {}) {
-  const { quotaBytes, file = ':memory:', node = NODE, earlierNode = node } = options;
+  const { quotaBytes, passwordHistoryDays, file = ':memory:', node = NODE, earlierNode = node } = options;
   const database = openRecords(file, { finishesCommits: false });
   const { clock = { ms: START } } = options;
   const now = () => Math.floor(clock.ms / 10);
   saveCurrentAddress(database, earlierNode);
-  const store = createSqliteStore(database, { address: node, quotaBytes, now });
+  const store = createSqliteStore(database, { address: node, quotaBytes, passwordHistoryDays, now });
   return {
     ...serveStore(store, clock, options),
     database,

@@ -1,0 +1,146 @@
+/** Removes versions from the password history: by erasure, by age, and beyond a user's limits. */
+
+import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
+import { DAY_MS } from '../../../../platform/durations.ts';
+import { INTERNAL_LIMITS } from '../../limits.ts';
+import { toSyncTime } from '../../times.ts';
+import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from '../steps.ts';
+
+const { passwordHistoryBytes, passwordHistoryKeys } = INTERNAL_LIMITS;
+
+export interface HistoryRemoval {
+  /** Erases the uid's history at once, and leaves its rows to `clean`. It advances the account's `erasedAt`. */
+  erase(uid: number): void;
+  /** The same for a uid that its account has left, which says nothing about the account's current history. */
+  discard(uid: number): void;
+  /** Erases the histories of all the owner's uids, and removes their rows. */
+  eraseAccount(owner: string, isEnabled: boolean): Steps;
+  /** Deletes the owner's off switch. */
+  forgetAccount(owner: string): void;
+  /** Evicts the user's oldest versions until the limits are met. */
+  trim(uid: number): Steps;
+  /** Runs one cleanup step. @returns whether more work may remain */
+  clean(): boolean;
+}
+
+interface VersionRow {
+  readonly row: number;
+  readonly bytes: number;
+}
+
+interface HistoryRow {
+  readonly number: number;
+  readonly bytes: number;
+}
+
+/** Versions that were saved at this time or earlier have expired. */
+export function expiryCutoff(now: number, days: number): number {
+  return now - toSyncTime(days * DAY_MS);
+}
+
+/** @param now hundredths of a second since the epoch */
+export function createHistoryRemoval(database: DatabaseSync, days: number, now: () => number): HistoryRemoval {
+  const prepareSelection = (where: string, offset = 0) => {
+    const select = database.prepare(
+      `SELECT rowid AS row, bytes FROM passwordVersions AS version WHERE ${where} LIMIT ${STEP_RECORDS} OFFSET ${offset}`,
+    );
+    return (value: SQLInputValue) => rowsForOneStep(select.all(value) as unknown as readonly VersionRow[]);
+  };
+  const selectVersions = prepareSelection('history = ?');
+  const selectOldest = prepareSelection('history = ? AND isKeys = 0 ORDER BY replacedAt, rowid');
+  const selectExcessKeys = prepareSelection('history = ? AND isKeys = 1 ORDER BY replacedAt DESC', passwordHistoryKeys);
+  const selectExpired = prepareSelection('isKeys = 0 AND savedAt <= ?');
+  // A password that was uploaded before the keys were replaced may need them, even if it was deleted much later.
+  const selectExpiredKeys = prepareSelection(`isKeys = 1 AND savedAt <= ? AND NOT EXISTS (
+    SELECT 1 FROM passwordVersions WHERE history = version.history AND isKeys = 0 AND modified <= version.replacedAt)`);
+  const deleteVersion = database.prepare('DELETE FROM passwordVersions WHERE rowid = ?');
+  const findHistory = database.prepare('SELECT number, bytes FROM passwordHistories WHERE uid = ?');
+  const findOversized = database.prepare(
+    `SELECT number, bytes FROM passwordHistories WHERE bytes > ${passwordHistoryBytes} LIMIT 1`,
+  );
+  const findErased = database.prepare('SELECT number FROM passwordHistories WHERE uid IS NULL LIMIT 1');
+  const isErased = database.prepare('SELECT 1 FROM passwordHistories WHERE number = ? AND uid IS NULL');
+  const selectOwned = database.prepare('SELECT number FROM owners JOIN passwordHistories USING (uid) WHERE owner = ?');
+  const detachHistory = database.prepare('UPDATE passwordHistories SET uid = NULL WHERE number = ?');
+  const deleteWipes = database.prepare('DELETE FROM passwordHistoryWipes WHERE history = ?');
+  const deleteHistory = database.prepare('DELETE FROM passwordHistories WHERE number = ?');
+  const noteErasure = database.prepare(
+    `INSERT INTO passwordHistoryAccounts (owner, erasedAt) SELECT owner, ?2 FROM owners WHERE uid = ?1
+     ON CONFLICT (owner) DO UPDATE SET erasedAt = ?2`,
+  );
+  const saveAccount = database.prepare('INSERT OR REPLACE INTO passwordHistoryAccounts VALUES (?, ?, ?)');
+  const deleteAccount = database.prepare('DELETE FROM passwordHistoryAccounts WHERE owner = ?');
+
+  const historyOf = (uid: number) => findHistory.get(uid) as HistoryRow | undefined;
+  /** @returns whether there were any rows */
+  const remove = (rows: readonly VersionRow[]) => {
+    for (const { row } of rows) deleteVersion.run(row);
+    return rows.length > 0;
+  };
+  const selectExcess = (history: HistoryRow | undefined): readonly VersionRow[] => {
+    if (history === undefined) return [];
+    let excessBytes = history.bytes - passwordHistoryBytes;
+    if (excessBytes <= 0) return selectExcessKeys(history.number);
+    return selectOldest(history.number).filter(({ bytes }) => {
+      const isExcess = excessBytes > 0;
+      excessBytes -= bytes;
+      return isExcess;
+    });
+  };
+  const detach = (history: number) => {
+    deleteWipes.run(history);
+    detachHistory.run(history);
+  };
+  const cleanErased = (history: number) => {
+    if (!remove(selectVersions(history))) deleteHistory.run(history);
+  };
+  const cleanAnyErased = () => {
+    const history = findErased.get()?.['number'];
+    if (history !== undefined) cleanErased(Number(history));
+    return history !== undefined;
+  };
+  const eraseUid = (uid: number, isCurrentHistory: boolean) => {
+    const history = historyOf(uid);
+    if (history === undefined) return;
+    inTransaction(database, () => {
+      detach(history.number);
+      if (isCurrentHistory) noteErasure.run(uid, now());
+    });
+  };
+
+  return {
+    erase: (uid) => eraseUid(uid, true),
+    discard: (uid) => eraseUid(uid, false),
+    *eraseAccount(owner, isEnabled) {
+      const histories = selectOwned.all(owner).map(({ number }) => Number(number));
+      inTransaction(database, () => {
+        for (const history of histories) detach(history);
+        saveAccount.run(owner, Number(isEnabled), now());
+      });
+      // The cleaner may finish first, and another user's history may then get the same number.
+      for (const history of histories)
+        while (isErased.get(history) !== undefined) {
+          inTransaction(database, () => cleanErased(history));
+          yield;
+        }
+    },
+    forgetAccount: (owner) => void deleteAccount.run(owner),
+    *trim(uid) {
+      for (;;) {
+        const rows = selectExcess(historyOf(uid));
+        if (rows.length === 0) return;
+        inTransaction(database, () => remove(rows));
+        yield;
+      }
+    },
+    clean: () =>
+      inTransaction(database, () => {
+        const cutoff = expiryCutoff(now(), days);
+        return [
+          cleanAnyErased(),
+          remove(selectExcess(findOversized.get() as HistoryRow | undefined)),
+          remove(selectExpired(cutoff)) || remove(selectExpiredKeys(cutoff)),
+        ].includes(true);
+      }),
+  };
+}

@@ -1,0 +1,64 @@
+/** The tables of the password history, and the triggers that note what an older release does to the file. */
+
+/**
+ * Not a migration, so that older releases still open the file. Times are in hundredths of a second since the epoch.
+ *
+ * - `passwordHistories` has a row for each uid with versions. Erasing sets `uid` to NULL, and the cleaner does the rest.
+ * - `passwordVersions.replacedAt` is the timestamp of the write, which can be ahead of the clock. Expiry therefore uses
+ *   `savedAt`. `isKeys` marks an earlier `crypto/keys`.
+ * - `passwordHistoryWipes` lists the deleted collections whose records become versions as the cleaner removes them.
+ * - `passwordHistoryAccounts` is keyed by owner, so that it outlives a uid.
+ * - `passwordHistorySettings` has a row once the history has been on. `recordingSince` is NULL while it is off.
+ */
+export const PASSWORD_HISTORY_TABLES = `
+  CREATE TABLE IF NOT EXISTS passwordHistories (
+    number INTEGER PRIMARY KEY, uid INTEGER UNIQUE, bytes INTEGER NOT NULL DEFAULT 0,
+    completeSince INTEGER NOT NULL DEFAULT 0
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordVersions (
+    history INTEGER NOT NULL, isKeys INTEGER NOT NULL, id TEXT NOT NULL, modified INTEGER NOT NULL,
+    replacedAt INTEGER NOT NULL, savedAt INTEGER NOT NULL, bytes INTEGER NOT NULL, payload TEXT NOT NULL
+  ) STRICT;
+  CREATE INDEX IF NOT EXISTS passwordVersionsByTime ON passwordVersions (history, isKeys, replacedAt);
+  CREATE INDEX IF NOT EXISTS passwordVersionsByAge ON passwordVersions (isKeys, savedAt);
+  CREATE TABLE IF NOT EXISTS passwordHistoryWipes (
+    number INTEGER PRIMARY KEY, history INTEGER NOT NULL, name TEXT NOT NULL, replacedAt INTEGER NOT NULL,
+    savedAt INTEGER NOT NULL
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordHistoryAccounts (
+    owner TEXT PRIMARY KEY, isEnabled INTEGER NOT NULL DEFAULT 1, erasedAt INTEGER NOT NULL
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordHistorySettings (
+    id INTEGER PRIMARY KEY, days INTEGER NOT NULL, recordingSince INTEGER
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordHistoryGaps (uid INTEGER PRIMARY KEY, mustErase INTEGER NOT NULL) STRICT`;
+
+const noteGap = (mustErase: string) =>
+  `INSERT INTO passwordHistoryGaps VALUES (old.uid, ${mustErase})
+   ON CONFLICT (uid) DO UPDATE SET mustErase = max(mustErase, excluded.mustErase)`;
+
+/**
+ * After a rollback, the older release neither records nor erases. These permanent triggers copy no record: they note in
+ * `passwordHistoryGaps` whose history it may have had to erase, and the next start of this release does that.
+ *
+ * - Deleting Sync data or an account deletes collections. If the user has none, it only advances their timestamp.
+ * - A restore deletes collections, or advances the timestamp of `crypto`. So do new keys, which lose the earlier ones.
+ * - An upload to `passwords` only leaves the history incomplete.
+ */
+export const ROLLBACK_TRIGGERS = `
+  CREATE TRIGGER IF NOT EXISTS noteDeletedCollection AFTER DELETE ON collections BEGIN ${noteGap('1')}; END;
+  CREATE TRIGGER IF NOT EXISTS noteEmptyStorage AFTER UPDATE ON users
+  WHEN NOT EXISTS (SELECT 1 FROM collections WHERE uid = old.uid) BEGIN ${noteGap('1')}; END;
+  CREATE TRIGGER IF NOT EXISTS noteChangedCollection AFTER UPDATE OF modified ON collections
+  WHEN old.name IN ('passwords', 'crypto') BEGIN ${noteGap("old.name = 'crypto'")}; END`;
+
+/** Erases everyone's history in one statement per table. The users' off switches stay. */
+export const ERASE_ALL_HISTORIES = `
+  DROP TRIGGER IF EXISTS main.noteDeletedCollection;
+  DROP TRIGGER IF EXISTS main.noteEmptyStorage;
+  DROP TRIGGER IF EXISTS main.noteChangedCollection;
+  DELETE FROM main.passwordVersions;
+  DELETE FROM main.passwordHistoryWipes;
+  DELETE FROM main.passwordHistories;
+  DELETE FROM main.passwordHistorySettings;
+  DELETE FROM main.passwordHistoryGaps`;
