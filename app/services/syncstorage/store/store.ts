@@ -87,7 +87,11 @@ export function createSqliteStore(
 ): RecordStore & { readonly writer: StorageWriter; readonly openFiles: OpenFiles } {
   const openFiles = watchOpenFiles(database, { file, log });
   journalStatementsInMemory(database);
-  const addresses = openFiles.problem() === undefined ? saveCurrentAddress(database, address) : readAddresses(database);
+  // Beside a rescued copy, the connection is read-only until the server restarts.
+  const isWritable = openFiles.problem() === undefined;
+  const addresses = isWritable ? saveCurrentAddress(database, address) : readAddresses(database);
+  const historySettings = isWritable ? startRecording(database, passwordHistoryDays, now) : undefined;
+  // From here on, commits neither wait for another program's lock nor flush by themselves.
   const writeLock = watchWriteLock(database);
   const writes = createWriteRunner({ file, openFiles, writeLock });
   const { flush, isFlushed, close } = createFlusher(database, openFiles, flushFile);
@@ -104,7 +108,6 @@ export function createSqliteStore(
   const owners = createOwners(database, writeLock.noteFailure);
   const leases = createLeases(database);
   const health = createStorageHealth(database, { now: () => performance.now() });
-  const historySettings = startRecording(database, passwordHistoryDays, now);
   const { days = 0, recordingSince = null } = historySettings ?? {};
   const history = createHistoryRemoval(database, days, now);
   const deps = {

@@ -9,10 +9,12 @@ export const PASSWORDS = '/storage/passwords';
 
 export type HistoryUser = ReturnType<typeof historyUser>;
 
-export function historyUser(service: Pick<StorageService, 'user'>, uid: number, owner: string) {
+export function historyUser(service: StorageService, uid: number, owner: string) {
   const claims = { fxa_uid: owner, valid_at: START };
   const device = service.user(uid, claims);
-  const page = service.user(uid, { ...claims, password_history_at: START, salt: 'page' });
+  // Each request signs in anew, because a sign-in does not outlast a restart.
+  const page: SendRequest = (...request) =>
+    service.user(uid, { ...claims, password_history_at: service.clock.ms })(...request);
   return withHistoryRequests(device, page);
 }
 
