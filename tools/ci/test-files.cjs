@@ -105,7 +105,7 @@ const PART_EXCEPTIONS = {
     benchmarks: ['test/tools/loadtest/{broken-box,today}.system.test.ts', 'test/tools/bench/rows.system.test.ts'],
     // The default parts have no time for these. The main flows and the checks against data loss stay in `system`.
     'system-extra': [
-      'test/app/box/{busy-ports,closed-output,external-accounts,health,hung-processes,move,one-url,open-files,operators,restored-uids,service-user,storage-capacity}.system.test.ts',
+      'test/app/box/{busy-ports,closed-output,external-accounts,health,hung-processes,move,one-url,open-files,operators,password-history,restored-uids,service-user,storage-capacity}.system.test.ts',
       'test/app/cassandra/node/identity/**',
       'test/app/cli/{assertions,assignments}.system.test.ts',
       'test/app/cli/backup/{backup,hosts,password-question}.system.test.ts',
@@ -123,7 +123,7 @@ const PART_EXCEPTIONS = {
       'test/e2e/firefox/{home-network,preference-files,replacing-a-server,restored-passwords}.system.test.ts',
       'test/e2e/logs/**',
       'test/e2e/pages/{connect,pairing,states}.system.test.ts',
-      'test/releases/{deploy,firefox}.system.test.ts',
+      'test/releases/{deploy,firefox,password-history}.system.test.ts',
       'test/tools/**',
     ],
   },

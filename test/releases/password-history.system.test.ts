@@ -1,0 +1,95 @@
+/** Rolls a box with a password history back to 0fb4384, which knows none, and upgrades it again. */
+
+import { join } from 'node:path';
+import { expect, jest, test } from '@jest/globals';
+import { createAccountsClient } from '../../app/client/client.ts';
+import { startBox, type TestBox } from '../../tools/rigs/box.ts';
+import { piclIdp } from '../support/cli/picl-idp.ts';
+import {
+  createUserWithVersion,
+  queryRecords,
+  signInBoth,
+  signInDevice,
+  unerasedVersions,
+} from '../support/password-history-box.ts';
+import { fixedPorts } from '../support/ports.ts';
+import { tempDir } from '../support/temp-dir.ts';
+import { eventually } from '../support/until.ts';
+import { fileOf, unpack } from './released.ts';
+
+jest.setTimeout(240_000);
+
+const STORED_VERSIONS = 'SELECT payload FROM passwordVersions ORDER BY payload';
+
+async function prepareReleases() {
+  const programs = tempDir();
+  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('0fb4384', archive), programs);
+  const program = join(programs, 'picl-idp.js');
+  const dataFolder = join(tempDir(), 'data');
+  const { options } = await fixedPorts();
+  const runOn =
+    (release: Parameters<typeof startBox>[0]) =>
+    async <Result>(work: (box: TestBox) => Promise<Result>) => {
+      const box = await startBox({ dataFolder, ...release });
+      return work(box).finally(() => box.stop({ keepData: true }));
+    };
+  return {
+    program,
+    dataFolder,
+    onCurrent: runOn({ parameters: [...options, '--password-history', '30'] }),
+    onReleased: runOn({ parameters: options, command: [process.execPath, program, 'start'] }),
+  };
+}
+
+test('what 0fb4384 deletes leaves no version, and the next upgrade erases the earlier ones', async () => {
+  const { dataFolder, onCurrent, onReleased } = await prepareReleases();
+  const users = await onCurrent(async (box) => {
+    const create = (name: string) => createUserWithVersion(box, name);
+    const created = { ana: await create('ana'), ben: await create('ben'), cleo: await create('cleo') };
+    // Ben has only versions.
+    await created.ben.device('DELETE', '/storage');
+    expect(await created.ben.payloads()).toEqual(['current of ben', 'old of ben']);
+    return created;
+  });
+  const before = queryRecords(dataFolder, STORED_VERSIONS);
+
+  await onReleased(async (box) => {
+    const client = createAccountsClient({ url: box.accountsUrl });
+    await client.destroyAccount(users.ana.credentials);
+    await client.deleteSyncData({ ...users.ben.credentials, sessionToken: users.ben.sessionToken });
+    for (const { credentials } of [users.ben, users.cleo]) {
+      const device = await signInDevice(box, credentials);
+      expect((await device('PUT', '/storage/passwords/a', { body: { payload: 'unrecorded' } })).status).toBe(200);
+    }
+    const usersWithData = 'SELECT DISTINCT owner FROM owners JOIN collections USING (uid)';
+    await eventually(() => expect(queryRecords(dataFolder, usersWithData)).not.toContain(users.ana.uid));
+  });
+  expect(queryRecords(dataFolder, STORED_VERSIONS)).toEqual(before);
+
+  const upgradedAt = Date.now();
+  await onCurrent(async (box) => {
+    expect(unerasedVersions(dataFolder)).toEqual(['old of cleo']);
+    const { since, versions } = await (await signInBoth(box, users.cleo.credentials)).list();
+    expect(versions).toMatchObject([{ payload: 'old of cleo' }]);
+    expect(since).toBeGreaterThan(upgradedAt);
+    // A new account with the deleted one's address gets only its own version.
+    await createUserWithVersion(box, 'ana');
+  });
+});
+
+test('a restore by 0fb4384 does not bring erased versions back', async () => {
+  const { program, dataFolder, onCurrent } = await prepareReleases();
+  const backup = join(tempDir(), 'backup.tar.gz');
+  const runReleased = async (command: string) =>
+    expect(await piclIdp([command, backup, '--data', dataFolder], {}, program)).toMatchObject({ code: 0 });
+  await onCurrent(async (box) => {
+    const ana = await createUserWithVersion(box, 'ana');
+    const ben = await createUserWithVersion(box, 'ben');
+    await runReleased('backup');
+    await ana.page('DELETE', '/password-history');
+    await createAccountsClient({ url: box.accountsUrl }).destroyAccount(ben.credentials);
+  });
+  await runReleased('restore');
+  expect(queryRecords(dataFolder, STORED_VERSIONS)).toEqual(['old of ana', 'old of ben']);
+  await onCurrent(async () => expect(unerasedVersions(dataFolder)).toEqual([]));
+});
