@@ -19,6 +19,7 @@ import { storageFirstSync, storageMemory } from './storage/first-sync-benchmarks
 import { mysqlStorageFlood, storageFlood } from './storage/flood-benchmark.ts';
 import { storageList } from './storage/list-benchmark.ts';
 import { mysqlStorageGrowth, mysqlStorageRead, mysqlStorageWrite } from './storage/mysql-benchmarks.ts';
+import { storagePasswordHistory } from './storage/password-history-benchmark.ts';
 import { STORAGE_PEER_BENCHMARKS } from './storage/peer-benchmarks.ts';
 import { storageGrowth, storageRead, storageWrite } from './storage/throughput-benchmarks.ts';
 import { mysqlStorageToday } from './storage/today-benchmark.ts';
@@ -64,6 +65,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   storageDelay,
   storageList,
   storageFlood,
+  storagePasswordHistory,
   logsThroughput,
   logsLag,
   boxMemory,

@@ -28,6 +28,8 @@ interface StorageOptions {
   readonly fill?: (file: string) => void;
   /** Whether the service reports its event loop delay, which costs it about 20 MB and a timer every millisecond. @default false */
   readonly reportsDelay?: boolean;
+  /** Further settings of the service. */
+  readonly settings?: Readonly<Record<string, string>>;
   /** An empty database from `createDatabase`. @default SQLite */
   readonly mysql?: MysqlSettings | undefined;
   /** The checkout whose service runs. @default the working tree */
@@ -37,7 +39,7 @@ interface StorageOptions {
 /** Starts a storage service with seeded users, numbered from 1. */
 export async function startStorage(
   bench: Workbench,
-  { users, recordsEach, fill, reportsDelay = false, mysql, checkout }: StorageOptions,
+  { users, recordsEach, fill, reportsDelay = false, settings, mysql, checkout }: StorageOptions,
 ): Promise<StorageUnderTest> {
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
@@ -48,7 +50,7 @@ export async function startStorage(
     roles: ['syncstorage'],
     folder,
     checkout,
-    changes: mysql === undefined ? {} : serviceSettings(mysql),
+    changes: { ...(mysql && serviceSettings(mysql)), ...settings },
     ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
   });
   const url = services.url('syncstorage');
