@@ -80,6 +80,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/oauth/scopes.ts',
     'domain/password-history',
     'platform/durations.ts',
+    'platform/hawk/normalized.ts',
   ],
   // Runs in browsers, so it may import only files that use no Node API.
   client: [

@@ -32,7 +32,9 @@ export function buildPages({ root, folder }: { root: string; folder: string }): 
     entryPoints: {
       script: 'app/services/webhead/pages/browser/main.ts',
       pairing: 'app/services/webhead/pages/browser/pairing/main.ts',
+      'history-script': 'app/services/webhead/pages/browser/password-history/main.ts',
       style: 'app/services/webhead/pages/browser/style.css',
+      'history-style': 'app/services/webhead/pages/browser/password-history/style.css',
     },
     outdir: folder,
     entryNames: '[name]-[hash]',
@@ -47,13 +49,19 @@ export function buildPages({ root, folder }: { root: string; folder: string }): 
     entryNames: 'admin',
   });
   const names = Object.keys(metafile.outputs).map((path) => basename(path));
-  const [script, pairingScript, style] = ['script-', 'pairing-', 'style-'].map((entry) =>
-    names.find((name) => name.startsWith(entry)),
-  );
+  const builtName = (entry: string) => names.find((name) => name.startsWith(`${entry}-`));
   const list = readCommonPasswords(root);
   const passwords = `common-passwords-${hash('sha256', list).slice(0, 8)}.txt`;
   writeFileSync(join(folder, passwords), list);
-  writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify({ script, pairingScript, style, passwords })}\n`);
+  const manifest = {
+    script: builtName('script'),
+    pairingScript: builtName('pairing'),
+    historyScript: builtName('history-script'),
+    style: builtName('style'),
+    historyStyle: builtName('history-style'),
+    passwords,
+  };
+  writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify(manifest)}\n`);
 }
 
 /** Returns one lowercase password per line, sorted for better compression. */

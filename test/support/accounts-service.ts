@@ -48,7 +48,9 @@ export interface AccountsService {
 const PAGES = {
   script: { name: 'script.js', content: '' },
   pairingScript: { name: 'pairing.js', content: '' },
+  historyScript: { name: 'history-script.js', content: '' },
   style: { name: 'style.css', content: '' },
+  historyStyle: { name: 'history-style.css', content: '' },
   passwords: { name: 'passwords.txt', content: '' },
 };
 

@@ -47,6 +47,7 @@ const FULL = {
     triggers: [
       'app/{box,cli,client,host,loadtest,mail,platform,services}/**',
       'app/cassandra/node/**',
+      'app/domain/password-history/**',
       '{bin,cli,lib,regions}/**',
       'tools/{loadtest,rehearse,trial}{.ts,/**}',
       'tools/{moto,opensearch}/**',

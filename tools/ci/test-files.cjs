@@ -121,6 +121,7 @@ const PART_EXCEPTIONS = {
       'test/e2e/chaos/{kill-one-process,neighbours}.system.test.ts',
       'test/e2e/firefox/{behind-nginx,external-accounts,lost-disk,moving-profile}.system.test.ts',
       'test/e2e/firefox/{home-network,preference-files,replacing-a-server,restored-passwords}.system.test.ts',
+      'test/e2e/{firefox,pages}/password-history.system.test.ts',
       'test/e2e/logs/**',
       'test/e2e/pages/{connect,pairing,states}.system.test.ts',
       'test/releases/{deploy,firefox,password-history}.system.test.ts',

@@ -120,6 +120,7 @@ export async function startWebhead(
         pages,
         hasMail: config.WEBHEAD_MAIL,
         hasPairing: config.WEBHEAD_PAIRING,
+        passwordHistoryDays: config.WEBHEAD_PASSWORD_HISTORY_DAYS,
         publicUrl,
         redirectDomain: config.WEBHEAD_REDIRECT_DOMAIN,
       }),

@@ -16,10 +16,20 @@ import {
 import { NO_MAIL_TEXTS } from './no-mail-texts.ts';
 import { computerSections, phoneSections } from './pairing-html.ts';
 import { pairingTexts } from './pairing-texts.ts';
+import { passwordHistoryLink, passwordHistorySections } from './password-history-html.ts';
+import { passwordHistoryTexts } from './password-history-texts.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
 
 export type PageName =
-  'account' | 'connect' | 'forgot' | 'verify' | 'reset' | 'unlock' | 'pair-computer' | 'pair-phone';
+  | 'account'
+  | 'connect'
+  | 'forgot'
+  | 'verify'
+  | 'reset'
+  | 'unlock'
+  | 'pair-computer'
+  | 'pair-phone'
+  | 'password-history';
 
 interface PageOptions {
   readonly page: PageName;
@@ -31,6 +41,8 @@ interface PageOptions {
   readonly hasMail: boolean;
   /** Whether phones can pair by QR code. */
   readonly hasPairing: boolean;
+  /** 0 if the server keeps no password history. */
+  readonly passwordHistoryDays: number;
   /** The base path of the pages. */
   readonly base: string;
   /** Names of the built files. */
@@ -94,15 +106,19 @@ ${main}
 type PageRenderer = (texts: PageTexts, options: PageOptions) => { title: string; main: string };
 
 const PAGE_RENDERERS: Readonly<Record<PageName, PageRenderer>> = {
-  account: (texts, { base }) => ({ title: texts.accountTitle, main: accountMain(texts, base) }),
+  account: (texts, options) => ({ title: texts.accountTitle, main: accountMain(texts, options) }),
   connect: (texts, options) => ({ title: texts.connect, main: connectMain(texts, options) }),
   'pair-computer': (texts, options) => ({
     title: pairingTexts(options.language).title,
     main: computerSections(texts, options),
   }),
-  'pair-phone': (texts, { base, language }) => ({
+  'pair-phone': (texts, options) => ({
     title: texts.accountTitle,
-    main: `${phoneSections(texts, language)}\n${accountMain(texts, base)}`,
+    main: `${phoneSections(texts, options.language)}\n${accountMain(texts, options)}`,
+  }),
+  'password-history': (texts, options) => ({
+    title: passwordHistoryTexts(options.language).title,
+    main: passwordHistorySections(texts, options),
   }),
   forgot: (texts) => ({
     title: texts.forgotTitle,
@@ -152,7 +168,8 @@ function singleButtonMain(form: 'verify' | 'unlock', title: string, texts: PageT
 }
 
 /** All sections start hidden, and the script shows one at a time. */
-function accountMain(texts: PageTexts, base: string): string {
+function accountMain(texts: PageTexts, options: PageOptions): string {
+  const { base } = options;
   return `<section id="signing-in" hidden>
 <h1>${texts.signIn}</h1>
 <p>${texts.accountIntro}</p>
@@ -190,6 +207,7 @@ ${securitySteps(texts)}
 ${connectLink(texts, base)}
 <p class="buttons"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
 ${securitySettings(texts)}
+${passwordHistoryLink(options)}
 <h2>${texts.stored}</h2>
 <p id="stored"></p>
 <p id="kinds" class="hint" ${dataTypeLabels(texts)}></p>

@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../../platform/path-prefix.ts';
 import { readReleaseVersion, versionText } from '../../../platform/version.ts';
 import { type PageName, pageHtml } from './html.ts';
+import { PASSWORD_HISTORY_PAGE_PATH } from './password-history-html.ts';
 import { pageLanguage } from './texts.ts';
 
 const IMMUTABLE_CACHE_CONTROL = 'public, max-age=31536000, immutable';
@@ -41,33 +42,38 @@ const ACCOUNT_PATHS = [
   '/post_verify/*',
 ];
 
-/** The pages that load the pairing script. */
-const PAIRING_PAGES: readonly PageName[] = ['pair-computer', 'pair-phone'];
+/** The keys of `manifest.json`, whose values are the names of the built files. */
+const ASSET_KEYS = ['script', 'pairingScript', 'historyScript', 'style', 'historyStyle', 'passwords'] as const;
+type AssetKey = (typeof ASSET_KEYS)[number];
 
-interface Asset {
-  readonly name: string;
-  readonly content: string;
-}
+const ASSET_TYPES: Readonly<Record<AssetKey, string>> = {
+  script: 'text/javascript',
+  pairingScript: 'text/javascript',
+  historyScript: 'text/javascript',
+  style: 'text/css',
+  historyStyle: 'text/css',
+  passwords: 'text/plain',
+};
 
-interface BuiltPages {
-  readonly script: Asset;
-  readonly pairingScript: Asset;
-  readonly style: Asset;
-  readonly passwords: Asset;
-}
+/** The pages that load other files than `script` and `style`. */
+const OWN_ASSETS: Partial<Record<PageName, { readonly script: AssetKey; readonly style?: AssetKey }>> = {
+  'pair-computer': { script: 'pairingScript' },
+  'pair-phone': { script: 'pairingScript' },
+  'password-history': { script: 'historyScript', style: 'historyStyle' },
+};
 
-const manifest = z.object({ script: z.string(), pairingScript: z.string(), style: z.string(), passwords: z.string() });
+type BuiltPages = Readonly<Record<AssetKey, { readonly name: string; readonly content: string }>>;
+
+const manifest = z.object(Object.fromEntries(ASSET_KEYS.map((key) => [key, z.string()])));
 
 /** Reads the built files. Rejects if they are missing. */
 export async function readPages(folder: string): Promise<BuiltPages> {
   const names = manifest.parse(JSON.parse(await readFile(join(folder, 'manifest.json'), 'utf8')));
-  const read = async (name: string) => ({ name, content: await readFile(join(folder, name), 'utf8') });
-  return {
-    script: await read(names.script),
-    pairingScript: await read(names.pairingScript),
-    style: await read(names.style),
-    passwords: await read(names.passwords),
-  };
+  const read = async ([key, name]: [string, string]) => [
+    key,
+    { name, content: await readFile(join(folder, name), 'utf8') },
+  ];
+  return Object.fromEntries(await Promise.all(Object.entries(names).map(read)));
 }
 
 interface PagesOptions {
@@ -78,21 +84,24 @@ interface PagesOptions {
   readonly hasMail?: boolean;
   /** @default false */
   readonly hasPairing?: boolean;
+  /** How long the password history keeps a version. @default 0, which serves no page for it */
+  readonly passwordHistoryDays?: number | undefined;
 }
 
 /** Registers the pages at the paths that browsers expect, and their assets under `/pages`. */
 export function registerPages(
   app: FastifyInstance,
-  { pages, publicUrl, redirectDomain, hasMail = true, hasPairing = false }: PagesOptions,
+  { pages, publicUrl, redirectDomain, hasMail = true, hasPairing = false, passwordHistoryDays = 0 }: PagesOptions,
 ): void {
   const prefix = pathPrefixOf(publicUrl);
   const base = `${prefix}/pages`;
   registerAssets(app, { base, pages });
   const pageHandler = (page: PageName) => async (request: FastifyRequest, reply: FastifyReply) => {
     const language = pageLanguage(request.headers['accept-language']);
-    const script = PAIRING_PAGES.includes(page) ? pages.pairingScript : pages.script;
-    const files = { script: script.name, style: pages.style.name, passwords: pages.passwords.name };
-    const html = pageHtml({ page, language, publicUrl, redirectDomain, hasMail, hasPairing, base, ...files });
+    const { script = 'script', style = 'style' } = OWN_ASSETS[page] ?? {};
+    const files = { script: pages[script].name, style: pages[style].name, passwords: pages.passwords.name };
+    const features = { hasMail, hasPairing, passwordHistoryDays };
+    const html = pageHtml({ page, language, publicUrl, redirectDomain, base, ...features, ...files });
     return reply
       .type('text/html; charset=utf-8')
       .headers({
@@ -131,14 +140,12 @@ export function registerPages(
   if (hasPairing) for (const path of withRoots(['/pair/supp'])) app.get(path, pageHandler('pair-phone'));
   app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));
   for (const [path, page] of Object.entries(PAGES)) app.get(base + path, pageHandler(page));
+  if (passwordHistoryDays > 0) app.get(base + PASSWORD_HISTORY_PAGE_PATH, pageHandler('password-history'));
 }
 
 function registerAssets(app: FastifyInstance, { base, pages }: { base: string; pages: BuiltPages }): void {
   const assets = [
-    { ...pages.script, type: 'text/javascript; charset=utf-8' },
-    { ...pages.pairingScript, type: 'text/javascript; charset=utf-8' },
-    { ...pages.style, type: 'text/css; charset=utf-8' },
-    { ...pages.passwords, type: 'text/plain; charset=utf-8' },
+    ...ASSET_KEYS.map((key) => ({ ...pages[key], type: `${ASSET_TYPES[key]}; charset=utf-8` })),
     { name: 'avatar.svg', content: AVATAR, type: 'image/svg+xml' },
   ];
   for (const { name, content, type } of assets) {

@@ -86,3 +86,8 @@ test('with pairing, the connect page links to it, and only its two pages load it
     await close();
   }
 });
+
+test('without a password history, its page does not exist, and the account page does not mention it', async () => {
+  expect((await accounts.app.inject({ url: '/pages/password_history', headers: BROWSER })).statusCode).toBe(404);
+  expect((await accounts.app.inject({ url: '/pages/', headers: BROWSER })).body).not.toMatch(/password.history/i);
+});

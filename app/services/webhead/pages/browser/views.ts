@@ -15,7 +15,7 @@ const FORM_VIEWS = [
 ] as const;
 type AccountView = 'confirming' | 'consent' | 'totp-setup' | 'saving' | 'signed-in' | 'signed-out';
 type PairingView = `pair-${'setup' | 'scan' | 'waiting' | 'ended'}` | `phone-${'status' | 'confirm' | 'number'}`;
-type View = (typeof FORM_VIEWS)[number] | AccountView | PairingView;
+type View = (typeof FORM_VIEWS)[number] | AccountView | PairingView | 'history';
 
 /** Shows one section and focuses its first empty field or its heading. */
 export function show(view: View): void {

@@ -1,0 +1,185 @@
+/** Downloads and decrypts a user's password history, and uploads restored logins. Uses no DOM. */
+
+import { PASSWORD_HISTORY_PATH, type PasswordHistoryPage } from '../../../../../domain/password-history/api.ts';
+import {
+  type LiveRecords,
+  type Login,
+  parsePasswordRecord,
+  syncsPasswords,
+} from '../../../../../domain/password-history/logins.ts';
+import {
+  type EncryptedRecord,
+  firstUpload,
+  type ListedVersion,
+  listVersions,
+  planRestore,
+  type UploadLimits,
+} from '../../../../../domain/password-history/restore.ts';
+import { decryptRecord, encryptRecord, type KeyBundle, readPasswordKeys } from './encryption.ts';
+import { type CallStorage, hasStatus, UploadPostponed } from './storage.ts';
+
+/** Records that are decrypted between two reports of progress. */
+const DECRYPTION_STEP = 200;
+/** For one upload. A device's sync causes one or two conflicts, so more mean that it keeps uploading. */
+const ATTEMPTS_MAX = 5;
+
+export type OnProgress = (done: number, total: number) => void;
+
+export interface Listing {
+  readonly versions: readonly ListedVersion[];
+  readonly unreadableCount: number;
+  /** False while devices do not sync passwords. */
+  readonly canRestore: boolean;
+}
+
+export interface RestoreResult {
+  readonly outcome: 'finished' | 'not-synced' | 'too-many-conflicts';
+  /** Logins that are live now. */
+  readonly restoredCount: number;
+  /** Logins that were changed or saved again after the listing, or that the server has refused. */
+  readonly skippedCount: number;
+}
+
+export interface EncryptedStorage {
+  readonly call: CallStorage;
+  readonly syncKey: KeyBundle;
+}
+
+/** The timestamps of `info/collections`. */
+type CollectionTimes = Readonly<Partial<Record<'meta' | 'crypto' | 'passwords', number>>>;
+
+interface LiveState {
+  readonly times: CollectionTimes;
+  /** ms since the epoch, by the server's clock */
+  readonly now: number;
+  readonly keys: readonly KeyBundle[];
+  /** The key that devices use for passwords. Undefined if they do not sync any. */
+  readonly uploadKey: KeyBundle | undefined;
+  readonly records: LiveRecords;
+}
+
+/** @returns the first page, with the versions of all pages */
+export async function downloadHistory(call: CallStorage): Promise<PasswordHistoryPage> {
+  const { body: first } = await call<PasswordHistoryPage>(PASSWORD_HISTORY_PATH);
+  const versions = [...first.versions];
+  for (let { nextOffset } = first; nextOffset !== undefined; ) {
+    const { body } = await call<PasswordHistoryPage>(
+      `${PASSWORD_HISTORY_PATH}?offset=${encodeURIComponent(nextOffset)}`,
+    );
+    versions.push(...body.versions);
+    nextOffset = body.nextOffset;
+  }
+  return { ...first, versions };
+}
+
+export async function listHistory(
+  storage: EncryptedStorage,
+  history: PasswordHistoryPage,
+  onProgress: OnProgress,
+): Promise<Listing> {
+  const live = await readLive(storage);
+  const oldKeys = await Promise.all(history.keys.map((payload) => readPasswordKeys(payload, storage.syncKey)));
+  const versions = await decryptAll(history.versions, [...live.keys, ...oldKeys.flat()], onProgress);
+  return {
+    versions: listVersions(versions, live.records),
+    unreadableCount: versions.filter(({ record }) => record === 'unreadable').length,
+    canRestore: live.uploadKey !== undefined,
+  };
+}
+
+/** Plans again before each upload, so that it overwrites nothing that a device has synced in the meantime. */
+export async function restoreVersions(
+  storage: EncryptedStorage,
+  chosen: readonly ListedVersion[],
+  onProgress: OnProgress,
+): Promise<RestoreResult> {
+  const { body: limits } = await storage.call<UploadLimits>('/info/configuration');
+  const total = new Set(chosen.map(({ login }) => login.id)).size;
+  let remaining = chosen;
+  let refusedCount = 0;
+  let failures = 0;
+  for (let live = await readLive(storage); ; live = await readLive(storage, live)) {
+    const { uploads, skipped } = planRestore(remaining, live.records, live.now);
+    const skippedCount = skipped.length + refusedCount;
+    const counts = { restoredCount: total - uploads.length - skippedCount, skippedCount };
+    if (live.uploadKey === undefined) return { outcome: 'not-synced', ...counts };
+    if (uploads.length === 0) return { outcome: 'finished', ...counts };
+    if (failures === ATTEMPTS_MAX) return { outcome: 'too-many-conflicts', ...counts };
+    onProgress(total - uploads.length, total);
+    try {
+      const result = await uploadSome(storage.call, uploads, { live, key: live.uploadKey, limits });
+      // If a device now changes one of these, that change must stay.
+      remaining = remaining.filter(({ login }) => !result.triedIds.has(login.id));
+      refusedCount += result.refusedCount;
+      live = result.live;
+      failures = 0;
+    } catch (error) {
+      failures += 1;
+      const mayRetry = hasStatus(error, 412) || (error instanceof UploadPostponed && failures < ATTEMPTS_MAX);
+      if (!mayRetry) throw error;
+    }
+  }
+}
+
+/** Uploads as many logins as fit into one request. @throws StorageError 412 if `live` is outdated */
+async function uploadSome(
+  call: CallStorage,
+  logins: readonly Login[],
+  { live, key, limits }: { live: LiveState; key: KeyBundle; limits: UploadLimits },
+) {
+  const encrypt = async (login: Login) => ({ id: login.id, payload: await encryptRecord(login, key) });
+  const body = firstUpload(await Promise.all(logins.slice(0, limits.max_post_records).map(encrypt)), limits);
+  const tried = logins.slice(0, Math.max(1, body.length));
+  const triedIds = new Set(tried.map(({ id }) => id));
+  if (body.length === 0) return { live, triedIds, refusedCount: 1 };
+  const request = { method: 'POST', body, unmodifiedSince: live.times.passwords ?? 0 } as const;
+  const response = await call<{ success: readonly string[] }>('/storage/passwords', request);
+  const stored = tried.filter(({ id }) => response.body.success.includes(id));
+  const records = new Map(live.records);
+  for (const login of stored) records.set(login.id, login);
+  const times = { ...live.times, passwords: response.lastModified };
+  return { live: { ...live, times, records }, triedIds, refusedCount: tried.length - stored.length };
+}
+
+/**
+ * The timestamps are read first, so an upload that names them fails if anything after them was newer. That condition
+ * covers neither the keys nor the list of engines, so their timestamps are compared here.
+ * @param known is reused if the storage has not changed
+ */
+async function readLive({ call, syncKey }: EncryptedStorage, known?: LiveState): Promise<LiveState> {
+  const { body: times, now } = await call<CollectionTimes>('/info/collections');
+  const names = ['meta', 'crypto', 'passwords'] as const;
+  if (known !== undefined && names.every((name) => known.times[name] === times[name])) return { ...known, now };
+  const metaGlobal = await readPayload(call, '/storage/meta/global');
+  const keys = await readPasswordKeys(await readPayload(call, '/storage/crypto/keys'), syncKey);
+  const { body } = await call<readonly EncryptedRecord[]>('/storage/passwords?full=1');
+  const records = new Map((await decryptAll(body, keys)).map(({ id, record }) => [id, record]));
+  return { times, now, keys, uploadKey: syncsPasswords(metaGlobal) ? keys[0] : undefined, records };
+}
+
+/** @returns an empty string if the record is missing */
+async function readPayload(call: CallStorage, path: string): Promise<string> {
+  try {
+    return (await call<EncryptedRecord>(path)).body.payload;
+  } catch (error) {
+    if (hasStatus(error, 404)) return '';
+    throw error;
+  }
+}
+
+async function decryptAll<Item extends EncryptedRecord>(
+  items: readonly Item[],
+  keys: readonly KeyBundle[],
+  onProgress?: OnProgress,
+) {
+  const decrypt = async (item: Item) => ({
+    ...item,
+    record: parsePasswordRecord(item.id, await decryptRecord(item.payload, keys)),
+  });
+  const decrypted = [];
+  for (let start = 0; start < items.length; start += DECRYPTION_STEP) {
+    onProgress?.(start, items.length);
+    decrypted.push(...(await Promise.all(items.slice(start, start + DECRYPTION_STEP).map(decrypt))));
+  }
+  return decrypted;
+}
