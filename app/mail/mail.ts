@@ -26,6 +26,14 @@ export type NoticeKind =
   | 'account-suspended'
   | 'account-deleted';
 
+/** The phones that a notice reports as paired by QR code. */
+export interface Pairings {
+  /** Oldest first. `at` is in ms since the epoch. */
+  readonly listed: readonly { readonly device: string; readonly at: number }[];
+  /** Includes those that are not listed. */
+  readonly count: number;
+}
+
 export type Mail = {
   readonly to: string;
   readonly context: MailContext;
@@ -38,5 +46,10 @@ export type Mail = {
   | { readonly kind: 'password-reset' }
   | { readonly kind: 'password-changed' }
   | { readonly kind: 'unlock-account'; readonly uid: Hex; readonly code: Hex }
-  | { readonly kind: NoticeKind; readonly detail?: string | undefined }
+  | {
+      readonly kind: NoticeKind;
+      readonly detail?: string | undefined;
+      /** Makes `new-sign-in` a pairing's notice. An older release that finds it in the queue sends it as a sign-in's. */
+      readonly pairings?: Pairings | undefined;
+    }
 );

@@ -7,6 +7,13 @@ interface NoticeTexts {
   readonly prefix: string;
   readonly action: string;
   readonly footnote: string;
+  /** `more` follows the number of pairings that are not listed. */
+  readonly pairing: {
+    readonly heading: string;
+    readonly body: string;
+    readonly more: string;
+    readonly footnote: string;
+  };
   readonly notices: Readonly<Record<NoticeKind, { heading: string; body: string; footnote?: string }>>;
 }
 
@@ -14,6 +21,13 @@ const ENGLISH: NoticeTexts = {
   prefix: 'Firefox Account',
   action: 'Open the account page',
   footnote: 'If this was not you, change your password immediately and tell the operator of the server.',
+  pairing: {
+    heading: 'A phone was paired by QR code',
+    body: 'A paired phone can read all your synced data, including saved passwords. Paired with your account:',
+    more: 'more',
+    footnote:
+      'If one of these is not yours, sign it out on your account page, change your password immediately, and tell the operator of the server.',
+  },
   notices: {
     'new-sign-in': { heading: 'New sign-in', body: 'Your account was signed in to from a new device or network:' },
     'wrong-codes': {
@@ -62,6 +76,13 @@ const BRAZILIAN_PORTUGUESE: NoticeTexts = {
   prefix: 'Conta Firefox',
   action: 'Abrir a página da conta',
   footnote: 'Não foi você? Então altere sua senha agora mesmo e avise o operador do servidor.',
+  pairing: {
+    heading: 'Um celular foi pareado por código QR',
+    body: 'Um celular pareado pode ler todos os seus dados sincronizados, inclusive as senhas salvas. Pareados com sua conta:',
+    more: 'a mais',
+    footnote:
+      'Se algum deles não é seu, desconecte-o na página da sua conta, altere sua senha agora mesmo e avise o operador do servidor.',
+  },
   notices: {
     'new-sign-in': { heading: 'Novo acesso', body: 'Sua conta foi acessada de um novo dispositivo ou rede:' },
     'wrong-codes': {

@@ -2,7 +2,7 @@
 
 import Negotiator from 'negotiator';
 import { formatResetOtp } from '../domain/accounts/reset-otp.ts';
-import type { Mail, NoticeKind } from './mail.ts';
+import type { Mail, NoticeKind, Pairings } from './mail.ts';
 import { isNotice, NOTICE_TEXTS } from './notice-texts.ts';
 
 export interface MailText {
@@ -139,7 +139,16 @@ function textOfKind(mail: Mail, language: MailLanguage): MailText {
   if (mail.kind === 'reset-password' && mail.context.showsOtp === true)
     return { ...TEXTS[language][mail.kind], otp: { label: OTP_LABELS[language], value: formatResetOtp(mail) } };
   if (!isNotice(mail)) return TEXTS[language][mail.kind];
-  const { prefix, notices, ...defaults } = NOTICE_TEXTS[language];
-  const text = { ...defaults, ...notices[mail.kind] };
-  return { ...text, subject: `${prefix}: ${text.heading}`, body: [text.body, mail.detail].join(' ').trim() };
+  const { prefix, notices, pairing, ...defaults } = NOTICE_TEXTS[language];
+  const { more, ...pairingText } = pairing;
+  const text = { ...defaults, ...(mail.pairings === undefined ? notices[mail.kind] : pairingText) };
+  const detail = mail.pairings === undefined ? mail.detail : describePairings(mail.pairings, more);
+  return { ...text, subject: `${prefix}: ${text.heading}`, body: [text.body, detail].join(' ').trim() };
+}
+
+function describePairings({ listed, count }: Pairings, more: string): string {
+  const utcMinute = (at: number) => new Date(at).toISOString().slice(0, 16).replace('T', ' ');
+  const entries = listed.map(({ device, at }) => `${device} (${utcMinute(at)} UTC)`);
+  if (count > listed.length) entries.push(`${count - listed.length} ${more}`);
+  return `${entries.join('; ')}.`;
 }

@@ -24,6 +24,9 @@ export interface QueuedMail extends MailEntry {
  */
 export const SIGN_UP_MAIL_KIND = 'verify-email';
 
+/** The kind of a pairing's notice. A new one takes over the content of the one that it replaces. */
+export const PAIRING_MAIL_KIND = 'pairing';
+
 export interface MailReader {
   /**
    * Returns when the newest email of a kind last failed to send, in ms. Undefined if it was sent, has not been tried,
@@ -43,6 +46,11 @@ export interface MailStore {
   addMail(mail: QueuedMail, options: { waitingMax: number }): Promise<MailEntry | undefined>;
   /** Lists the pending emails queued in the given epoch minute, ordered by id and starting after `after`. */
   waitingMails(minute: number, options: { after: Hex; limit: number }): Promise<readonly QueuedMail[]>;
+  /**
+   * Returns the account's email of `PAIRING_MAIL_KIND`, unless it was sent or given up. If two callers each read it and
+   * then add a replacement, the later replacement wins.
+   */
+  waitingPairingMail(uid: Hex): Promise<QueuedMail | undefined>;
   /** Records a failed attempt, unless a newer email has replaced this one. With `isLast`, the email is not retried. */
   failMail(mail: QueuedMail, options: { failedAt: number; isLast: boolean }): Promise<void>;
   /** Removes a sent or obsolete email. Idempotent, and does not affect a newer email that replaced it. */

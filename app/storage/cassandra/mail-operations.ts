@@ -10,6 +10,7 @@ import {
   type MailReader,
   type MailStore,
   minuteOf,
+  PAIRING_MAIL_KIND,
   type QueuedMail,
   SIGN_UP_MAIL_KIND,
 } from '../mail-ports.ts';
@@ -19,6 +20,9 @@ import { mailValues, numberOf, queuedMail, textOf } from './columns.ts';
 import { MAIL_SECONDS } from './lifetimes.ts';
 import type { StoreContext } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
+
+/** A pointer row does not say where its email is. For a pairing's notice, a row of this kind has `REGION MINUTE ID`. */
+const PAIRING_LOCATION_KIND = 'pairing-location';
 
 export function createMailReader(client: Pick<CassandraClient, 'read'>): MailReader {
   return {
@@ -64,9 +68,18 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
       const { id, uid, kind, takenAt } = mail;
       const row = { region, minute: minuteOf(mail), ...mailValues(mail) };
       const pointerTimestamp = client.timestamp(numberOf(await readNewest(mail), 'written_at'));
+      const writePointer = (pointer: { kind: string; id: string }) =>
+        client.write(STATEMENTS.writeNewestMail, {
+          uid,
+          ...pointer,
+          written_at: pointerTimestamp,
+          seconds: ttlSeconds,
+        });
       await Promise.all([
         client.write(STATEMENTS.addMail, { ...row, written_at: writtenAt(mail), seconds: ttlSeconds }),
-        client.write(STATEMENTS.writeNewestMail, { uid, kind, id, written_at: pointerTimestamp, seconds: ttlSeconds }),
+        writePointer({ kind, id }),
+        kind === PAIRING_MAIL_KIND &&
+          writePointer({ kind: PAIRING_LOCATION_KIND, id: `${region} ${row.minute} ${id}` }),
       ]);
       if (dropped !== undefined) await giveUp(dropped, takenAt);
       return dropped;
@@ -84,6 +97,16 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
         lastId = textOf(rows.at(-1), 'id');
         if (rows.length < limit || waiting.length >= limit) return waiting.slice(0, limit);
       }
+    },
+
+    waitingPairingMail: async (uid) => {
+      const location = await readRow(client, STATEMENTS.readNewestMail, { uid, kind: PAIRING_LOCATION_KIND });
+      const [mailRegion = '', minute, id] = textOf(location, 'id').split(' ');
+      if (id === undefined) return undefined;
+      const partition = { region: mailRegion, minute: Number(minute) };
+      // An id sorts right after its own prefix, apart from the 15 ids that differ only in the last digit.
+      const rows = await client.read(STATEMENTS.mailsAfter, { ...partition, after: id.slice(0, -1), rows_max: 16 });
+      return rows.map(queuedMail).find((mail) => mail.id === id && mail.sealed !== '');
     },
 
     failMail: async (mail, { failedAt, isLast }) => {

@@ -3,7 +3,7 @@
  * encrypted content, and is empty if the email will not be retried.
  */
 
-import { type MailEntry, type MailStore, minuteOf, SIGN_UP_MAIL_KIND } from '../mail-ports.ts';
+import { type MailEntry, type MailStore, minuteOf, PAIRING_MAIL_KIND, SIGN_UP_MAIL_KIND } from '../mail-ports.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
@@ -61,6 +61,17 @@ export function createMailOperations({ connection }: SqlStoreContext): MailStore
           .orderBy('id')
           .limit(limit)
           .execute(),
+      ),
+
+    waitingPairingMail: (uid) =>
+      withStoreErrors(() =>
+        database
+          .selectFrom('mails')
+          .select(['id', 'uid', 'kind', 'sealed', 'takenAt'])
+          .where('uid', '=', uid)
+          .where('kind', '=', PAIRING_MAIL_KIND)
+          .where('sealed', '!=', '')
+          .executeTakeFirst(),
       ),
 
     failMail: (mail, { failedAt, isLast }) =>

@@ -45,6 +45,20 @@ export function describeMailOperations(name: string, open: () => Promise<OpenedS
       expect(await waiting(later)).toEqual([later]);
     });
 
+    test("finds an account's newest pairing notice until it is sent or given up", async () => {
+      const { uid } = await add(mailOf(1));
+      expect(await store.waitingPairingMail(uid)).toBeUndefined();
+      await add(mailOf(2, { uid, kind: 'pairing' }));
+      const newest = await add(mailOf(3, { uid, kind: 'pairing', takenAt: CREATED_AT + 9 * MINUTE_MS }));
+      const other = await add(mailOf(4, { kind: 'pairing' }));
+      await store.failMail(newest, { failedAt: newest.takenAt, isLast: false });
+      expect(await store.waitingPairingMail(uid)).toEqual(newest);
+      await store.endMail(newest);
+      expect(await store.waitingPairingMail(uid)).toBeUndefined();
+      await store.failMail(other, { failedAt: CREATED_AT, isLast: true });
+      expect(await store.waitingPairingMail(other.uid)).toBeUndefined();
+    });
+
     test("pages through a minute's emails, skipping sent ones", async () => {
       const all: QueuedMail[] = [];
       for (let number = 1; number <= 9; number += 1) all.push(await add(mailOf(number)));

@@ -4,7 +4,7 @@
  */
 
 import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
-import type { Mail, NoticeKind } from '../../../mail/mail.ts';
+import type { Mail, NoticeKind, Pairings } from '../../../mail/mail.ts';
 import type { Log } from '../../../platform/log.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
@@ -54,9 +54,9 @@ export async function tryQueueEmail({ postMail, log }: CommandContext, mail: Mai
 export async function sendNotice(
   context: CommandContext,
   account: AccountRecord,
-  { kind, detail }: { kind: NoticeKind; detail?: string },
+  notice: { kind: NoticeKind; detail?: string; pairings?: Pairings },
 ): Promise<void> {
-  const mail = { kind, detail, to: account.email, context: { acceptLanguage: account.locale ?? undefined } };
+  const mail = { ...notice, to: account.email, context: { acceptLanguage: account.locale ?? undefined } };
   if (account.verified) await tryQueueEmail(context, mail, { account });
 }
 

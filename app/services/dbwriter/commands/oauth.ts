@@ -154,8 +154,8 @@ async function redeemCode(
 }
 
 /**
- * If the issuer is a pairing session, revokes it alone, so that the phone stays signed in, and reports the phone like a
- * sign-in. A failure is only logged, because the code is consumed, and the session expires soon anyway.
+ * If the issuer is a pairing session, revokes it alone, so that the phone stays signed in, and reports the phone by
+ * email. A failure is only logged, because the code is consumed, and the session expires soon anyway.
  */
 async function finishPairing(
   context: CommandContext,
@@ -164,7 +164,9 @@ async function finishPairing(
 ): Promise<void> {
   if (shortLivedReason(token) !== PAIRING_REASON) return;
   // A known browser and address do not suppress this notice, because the phone could copy them from the computer.
-  const notice = { kind: 'new-sign-in', detail: describeDevice(request) } as const;
+  const device = describeDevice(request);
+  const pairings = { listed: [{ device, at: context.now() }], count: 1 };
+  const notice = { kind: 'new-sign-in', detail: device, pairings } as const;
   try {
     await Promise.all([revoke(context, [token]), sendNotice(context, account, notice)]);
   } catch (error) {

@@ -18,12 +18,13 @@ import type { Log } from '../../../platform/log.ts';
 import { metricsOf } from '../../../platform/metrics.ts';
 import { currentRequestId, withRequestId } from '../../../platform/request-id.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
-import type { QueuedMail } from '../../../storage/mail-ports.ts';
+import { PAIRING_MAIL_KIND, type QueuedMail } from '../../../storage/mail-ports.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
 import type { Limits } from '../limits/limits.ts';
 import type { MailAllowance } from '../limits/mail-allowances.ts';
 import { createSerialRunner } from '../serial-runner.ts';
+import { mergePairings, queueKindOf } from './pairing-notices.ts';
 
 /**
  * The maximum number of queued emails. This is far more than users would request during a one-day mail server outage.
@@ -36,7 +37,7 @@ const ORDERING_TIMEOUT_MS = 2000;
 const STOP_TIMEOUT_MS = 5000;
 
 /** Emails that an attacker can repeat. Each needs an allowance: a slot in the recipient's rate limit. */
-const RATE_LIMITED_KINDS: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account', 'new-sign-in'];
+const RATE_LIMITED_KINDS: readonly string[] = ['verify-email', 'reset-password', 'unlock-account', 'new-sign-in'];
 
 /** The queue is full. */
 export class MailUnavailable extends Error {
@@ -148,7 +149,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
    * the store is unavailable, because a flood of email requests may be what overloaded the store.
    */
   const acquireAllowance = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
-    if (!RATE_LIMITED_KINDS.includes(mail.kind)) return { release: async () => undefined };
+    if (!RATE_LIMITED_KINDS.includes(queueKindOf(mail))) return { release: async () => undefined };
     return limits.takeMailAllowance({ to: mail.to, kind: mail.kind, generation }).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return undefined;
@@ -176,10 +177,10 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     return sending;
   };
 
+  const decrypt = ({ id, sealed }: QueuedMail): MailPayload =>
+    JSON.parse(openWithKeyring(sealed, { keyring, context: encryptionContext(id) }).toString());
   const retryQueued = async (queued: QueuedMail): Promise<MailAttemptOutcome> => {
-    const content = JSON.parse(
-      openWithKeyring(queued.sealed, { keyring, context: encryptionContext(queued.id) }).toString(),
-    ) as MailPayload;
+    const content = decrypt(queued);
     return withRequestId(content.requestId, () => retryUnlessObsolete(queued, content));
   };
   const retryUnlessObsolete = async (
@@ -194,6 +195,13 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     const allowance = await acquireAllowance(mail, metadata.generation);
     return allowance === undefined ? 'held' : attempt(queued, mail, { allowance, isKept: true });
   };
+
+  /** Resolves to undefined if there is none. A failure must not keep the new notice from being sent. */
+  const readWaitingPairings = (uid: Hex): Promise<Mail | undefined> =>
+    store
+      .waitingPairingMail(uid)
+      .then((queued) => queued && decrypt(queued).mail)
+      .catch((error: unknown) => void log.warn({ err: error, uid }, 'failed to read a waiting pairing notice'));
 
   /** @returns whether the email is stored */
   const enqueue = async (queued: QueuedMail, mail: Mail): Promise<boolean> => {
@@ -210,27 +218,33 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     }
   };
 
+  const post: PostMail = async (mail, { account: { uid, generation }, goodUntil }) => {
+    const queuedAt = now();
+    const id = random(ID_BYTES).toString('hex');
+    const content: MailPayload = {
+      mail,
+      generation,
+      goodUntil: goodUntil ?? queuedAt + MAIL_LIFETIME_MS,
+      requestId: currentRequestId(),
+    };
+    const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), {
+      keyring,
+      random,
+      context: encryptionContext(id),
+    });
+    const queued = { id, uid, kind: queueKindOf(mail), sealed, takenAt: queuedAt };
+    const isStored = await enqueue(queued, mail);
+    const allowance = await acquireAllowance(mail, generation);
+    // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
+    if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept: isStored });
+    else if (!isStored) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
+  };
+
   return {
-    post: async (mail, { account: { uid, generation }, goodUntil }) => {
-      const queuedAt = now();
-      const id = random(ID_BYTES).toString('hex');
-      const content: MailPayload = {
-        mail,
-        generation,
-        goodUntil: goodUntil ?? queuedAt + MAIL_LIFETIME_MS,
-        requestId: currentRequestId(),
-      };
-      const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), {
-        keyring,
-        random,
-        context: encryptionContext(id),
-      });
-      const queued = { id, uid, kind: mail.kind, sealed, takenAt: queuedAt };
-      const isStored = await enqueue(queued, mail);
-      const allowance = await acquireAllowance(mail, generation);
-      // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
-      if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept: isStored });
-      else if (!isStored) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
+    post: (mail, owner) => {
+      if (queueKindOf(mail) !== PAIRING_MAIL_KIND) return post(mail, owner);
+      const { uid } = owner.account;
+      return runSerially(uid, async () => post(mergePairings(await readWaitingPairings(uid), mail), owner));
     },
 
     tryAgain: async (queued) => {

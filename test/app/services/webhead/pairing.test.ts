@@ -1,11 +1,13 @@
 /** Tests the pairing routes, and the life of a pairing session. */
 
 import { hash } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { ANDROID_ID, SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
+import { mailText } from '../../../../app/mail/texts.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { AUTHORIZATION_REQUEST, redemption, SYNC } from '../../../support/oauth-client.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
+import { until } from '../../../support/until.ts';
 
 const MINUTE_MS = 60_000;
 const token = 'ab'.repeat(32);
@@ -27,7 +29,7 @@ async function startPairing(service = accounts) {
   return { ...user, session, ...(await user.client.createPairing(session, tokenHash)) };
 }
 
-async function authorizePhone(session: string, service = accounts) {
+async function authorizePhone(session: string, service = accounts, remoteAddress = '192.0.2.7') {
   const request = { ...AUTHORIZATION_REQUEST, client_id: ANDROID_ID, scope: `${SYNC} ${SESSION_SCOPE}` };
   const { code } = await clientOf(service).authorize(session, request);
   return async () => {
@@ -38,7 +40,7 @@ async function authorizePhone(session: string, service = accounts) {
       url: '/v1/oauth/token',
       payload,
       headers,
-      remoteAddress: '192.0.2.7',
+      remoteAddress,
     });
     return response.json<{ session_token: string; errno?: number }>();
   };
@@ -152,6 +154,57 @@ describe('a pairing session', () => {
     } finally {
       await service.close();
     }
+  });
+});
+
+describe("a pairing's notice", () => {
+  let service: AccountsService;
+  let user: User;
+  beforeEach(async () => {
+    service = await startAccountsService({ limits: true, exempt: ['127.0.0.1'] });
+    user = await plainUser(service);
+  });
+  afterEach(() => service.close());
+  const pair = async (phone: number) => (await authorizePhone(await pairingLogin(user), service, `192.0.2.${phone}`))();
+  const waiting = () => service.fixture.store.waitingPairingMail(user.account.uid);
+  const notices = () => service.fixture.mails.filter((mail) => 'pairings' in mail).map((mail) => mailText(mail, 'en'));
+
+  test('says that it was a pairing, and is not held back by the limit on sign-in notices', async () => {
+    for (const phone of [1, 2, 3, 4, 5]) {
+      await pair(phone);
+      await until('an empty queue', async () => (await waiting()) === undefined);
+    }
+    expect(notices()).toHaveLength(5);
+    expect(notices().at(-1)).toMatchObject({
+      subject: 'Firefox Account: A phone was paired by QR code',
+      body: expect.stringMatching(/your account: Firefox, Android, 192\.0\.2\.5 \(2023-11-14 22:13 UTC\)\.$/),
+    });
+  });
+
+  test('names the first ten phones of a mail outage, counts the others, and survives a later sign-in notice', async () => {
+    const { transport, store, queue } = service.fixture;
+    transport.gone = true;
+    await pair(1);
+    await Promise.all([2, 3, 4, 5, 6, 7, 8, 9, 10].map(pair));
+    await pair(11);
+    await pair(12);
+    await queue.post(
+      { kind: 'new-sign-in', to: user.email, context: {} },
+      { account: { ...user.account, generation: 1 } },
+    );
+    await until(
+      'the failure',
+      async () => (await store.mailFailedAt({ ...user.account, kind: 'pairing' })) !== undefined,
+    );
+    transport.gone = false;
+    await until('the retry', async () => {
+      const queued = await waiting();
+      return queued === undefined || (await queue.tryAgain(queued)) === 'left';
+    });
+    const [{ body = '' } = {}, ...others] = notices();
+    const phones = [...body.matchAll(/192\.0\.2\.(\d+)/g)].map(([, phone]) => Number(phone));
+    expect([phones.sort((a, b) => a - b), others]).toEqual([[1, 2, 3, 4, 5, 6, 7, 8, 9, 10], []]);
+    expect(body).toMatch(/; 2 more\.$/);
   });
 });
 

@@ -64,6 +64,7 @@ async function runAccountOperations(store: AccountStore): Promise<void> {
   for (const isLast of [false, true]) {
     await store.addMail(mail, { waitingMax: 9 });
     await store.waitingMails(0, { after: '', limit: 9 });
+    await store.waitingPairingMail(account.uid);
     await store.failMail(mail, { failedAt: CREATED_AT, isLast });
     await store.mailFailedAt(mail);
   }
