@@ -57,6 +57,19 @@ export function clientNetwork(address: string): string {
   return `${[...leadingGroups, ...zeros, ...trailingGroups].slice(0, 4).join(':')}::/64`;
 }
 
+/**
+ * Whether two devices are on one network, judging by their addresses.
+ * @returns undefined if those do not tell. Two devices with the same private address are behind a proxy that hides them.
+ */
+export function isSameNetwork(first: string, second: string): boolean | undefined {
+  const left = clientNetwork(first);
+  const right = clientNetwork(second);
+  if (!isPrivateAddress(left) && !isPrivateAddress(right))
+    return left.includes(':') === right.includes(':') ? left === right : undefined;
+  const subnetOf = (address: string) => address.replace(/\.\d+$/, '');
+  return left !== right && subnetOf(left) === subnetOf(right) ? true : undefined;
+}
+
 /** Whether a listen address accepts only local connections. */
 export function isLoopback(listenHost: string): boolean {
   return LOOPBACK.test(listenHost);

@@ -122,4 +122,6 @@ export interface PairingRequest {
     readonly message: string;
     readonly userAgent: string;
     readonly clientAddress: string;
+    /** Whether the phone is on the caller's network. Absent if the addresses do not tell. */
+    readonly isSameNetwork?: boolean;
 }

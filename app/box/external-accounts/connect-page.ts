@@ -24,7 +24,7 @@ interface Values {
 /** Phones show their hidden settings only in English, so those names are not translated. */
 const TEXTS: Readonly<Record<PageLanguage, (values: Values) => Partial<ConnectTexts>>> = {
   en: ({ preferences, accountsUrl, tokenServerUrl, isMozilla }) => ({
-    intro: `You keep your account at ${accountsUrl}, and this server stores your Sync data. Its operator may have to admit you after your first attempt to sync. Firefox needs this URL on each device:`,
+    intro: `You keep your account at ${accountsUrl}, and this server stores your Sync data. Its operator may have to admit you after your first attempt to sync. Firefox needs this URL:`,
     signOut:
       'Signing out of Firefox resets these settings, and the next sign-in sends your data elsewhere without a warning. Repeat the steps before you sign in again. On a computer, only AutoConfig keeps the settings through a sign-out.',
     desktopSteps: [
@@ -44,7 +44,7 @@ const TEXTS: Readonly<Record<PageLanguage, (values: Values) => Partial<ConnectTe
     ],
   }),
   'pt-BR': ({ preferences, accountsUrl, tokenServerUrl, isMozilla }) => ({
-    intro: `Você mantém sua conta em ${accountsUrl}, e este servidor guarda seus dados do Sync. O operador talvez precise autorizar você depois da primeira tentativa de sincronizar. O Firefox precisa desta URL em cada dispositivo:`,
+    intro: `Você mantém sua conta em ${accountsUrl}, e este servidor guarda seus dados do Sync. O operador talvez precise autorizar você depois da primeira tentativa de sincronizar. O Firefox precisa desta URL:`,
     signOut:
       'Sair da conta no Firefox redefine estas configurações, e a próxima entrada envia seus dados para outro lugar sem aviso. Repita os passos antes de entrar de novo. No computador, só o AutoConfig mantém as configurações quando você sai.',
     desktopSteps: [

@@ -42,6 +42,7 @@ const BOOKMARK = { title: 'Seen on the phone', url: 'https://example.org/paired'
 
     const page = await firefox.browser.newPage();
     await page.goto(`${box.accountsUrl}/connect_another_device`);
+    await page.locator('#device-phone > summary').click();
     await Promise.all([page.waitForNavigation(), page.locator('a[href$="/pair"]').click()]);
     // The page asks Firefox for the address.
     await until('the address', () => page.$eval('input[name=email]', (input) => input.value !== ''));

@@ -59,7 +59,7 @@ export function accessibilityCases(on: OpenedPages): void {
         expect(await findViolations(on)).toEqual([]);
         expect(await on.page.locator('#server-url').textContent()).toBe(on.accountsUrl);
         expect(await on.page.locator('ol').count()).toBe(1);
-        expect(await on.page.locator('#qr-code').count()).toBe(0);
+        expect(await on.page.locator('.url-code').count()).toBe(0);
       },
       STEP_MS,
     );

@@ -26,7 +26,11 @@ const LANGUAGES = [
 ];
 const NO_DNS = '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1';
 
-const qrCodeOf = (url: string) => encodeQR(url, 'data-url', { border: 4, scale: 5 });
+const qrCodeOf = (url: string) => encodeQR(url, 'data-url', { border: 4, scale: 4 });
+const urlCodesOn = (page: Page) =>
+  page
+    .locator('.url-code img')
+    .evaluateAll((images: HTMLImageElement[]) => images.map((image) => image.naturalWidth > 0 && image.src));
 const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents();
 
 (hasBrowser() ? describe : describe.skip)('the connect page', () => {
@@ -63,7 +67,8 @@ const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents()
     expect(await page.locator('html').getAttribute('lang')).toBe(language);
     expect(await page.locator('h1').textContent()).toBe(title);
     // The page has this width only if its CSP admits the style sheet.
-    expect(await page.locator('main').evaluate((main) => getComputedStyle(main).maxWidth)).toBe('432px');
+    expect(await page.locator('main').evaluate((main) => getComputedStyle(main).maxWidth)).toBe('672px');
+    expect(await page.locator(':is(ol, img, .url):visible').count()).toBe(0);
     for (const summary of await page.locator('summary').all()) await summary.press('Enter');
     expect(await page.locator('pre:visible').count()).toBe(3);
     expect(await findViolations({ page })).toEqual([]);
@@ -85,11 +90,10 @@ const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents()
       const app = fastify().get('/', await createConnectPage({ accounts, tokensUrl: TOKENS_URL }, pagesFolder));
       const page = await openPage(PUBLIC_URL, texts.locale, app);
       await expectUsable(page, texts);
-      expect(await page.locator('#qr-code').getAttribute('src')).toBe(qrCodeOf(TOKENS_URL));
-      expect(await page.locator('#qr-code').evaluate((image: HTMLImageElement) => image.naturalWidth)).not.toBe(0);
+      expect(await urlCodesOn(page)).toEqual([qrCodeOf(TOKENS_URL), qrCodeOf(TOKENS_URL)]);
       return page;
     }
-    const phoneValuesOn = (page: Page) => page.locator('ol:not(:first-of-type) code').allTextContents();
+    const phoneValuesOn = (page: Page) => page.locator(':is(#device-android, #device-ios) ol code').allTextContents();
 
     test('has steps for phones with local accounts, and a QR code that holds only the URL', async () => {
       const app = fastify();
@@ -102,7 +106,23 @@ const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents()
       const page = await openPage(url, texts.locale, app);
       await expectUsable(page, texts);
       expect(await page.locator('ol').count()).toBe(3);
-      expect(await page.locator('#qr-code').getAttribute('src')).toBe(qrCodeOf(PUBLIC_URL));
+      expect(await urlCodesOn(page)).toEqual([qrCodeOf(PUBLIC_URL), qrCodeOf(PUBLIC_URL)]);
+    });
+
+    test("shows only the chosen device's steps, no QR code until asked, and unbroken names at 390 px", async () => {
+      const app = fastify();
+      const pages = await readPages(pagesFolder);
+      registerPages(app, { pages, publicUrl: PUBLIC_URL, redirectDomain: 'example.test', hasPairing: true });
+      const page = await openPage(`${PUBLIC_URL}/connect_another_device`, texts.locale, app);
+      await page.setViewportSize({ width: 390, height: 800 });
+      await page.locator('#device-android > summary').press('Enter');
+      const visible = (selector: string) => page.locator(`${selector}:visible`).count();
+      expect([await visible('ol'), await visible('a[href$="/pair"]'), await visible('img')]).toEqual([1, 1, 0]);
+      await page.locator('#device-computer > summary').press('Enter');
+      const heights = await page
+        .locator('#device-computer ol code')
+        .evaluateAll((names) => names.map((name) => name.clientHeight));
+      expect(new Set(heights).size).toBe(1);
     });
 
     test('offers files that set only the accounts server, whose URL may have a path', async () => {
@@ -167,7 +187,7 @@ pref("general.config.sandbox_enabled", true);
           'identity.fxaccounts.allowHttp = true',
           `services.sync.tokenServerURI = ${url}/1.0/sync/1.5`,
         ]);
-        expect(await page.locator('#qr-code, ol:not(:first-of-type)').count()).toBe(0);
+        expect(await page.locator('.url-code, #device-phone ol').count()).toBe(0);
       }
     });
 

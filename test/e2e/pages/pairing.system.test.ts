@@ -111,7 +111,9 @@ async function typeInto(page: Page, section: string, text: string): Promise<void
     expect(number).toMatch(/^\d{3} \d{3}$/);
     expect(new URL(phone.page.url()).hash).toBe('');
     await computer.enter(number);
-    expect(await computer.page.locator('#phone').textContent()).toBe('Firefox on Android, 127.0.0.1');
+    expect(await computer.page.locator('#phone').textContent()).toBe('Firefox on Android');
+    expect(await computer.page.locator('#approve-account').textContent()).toBe(computer.email);
+    expect(await computer.page.locator('#approve-notes').textContent()).toMatch('including saved passwords');
     const paired = await phone.redeem();
     expect(await outcomeOn(computer.page)).toMatch('The phone is connected');
 
@@ -278,6 +280,18 @@ async function typeInto(page: Page, section: string, text: string): Promise<void
     expect(await phone.page.locator('#pair-number').textContent()).toBe('');
   });
 
+  test('gives Firefox no code after the user has canceled at the number on the phone', async () => {
+    const { computer, phone } = await scanned();
+    const number = await phone.confirm();
+    await phone.page.locator('#cancel-number').click();
+    await statusOn(phone.page, 'No device was connected');
+    // The page repeats its message once it has received the computer's response.
+    await phone.page.locator('#status').evaluate((status) => status.replaceChildren());
+    await computer.enter(number);
+    await statusOn(phone.page, 'No device was connected');
+    expect(phone.logins()).toEqual([]);
+  });
+
   test('sends no code if the user cancels during the authorization, even if the sign-out is lost', async () => {
     const { computer, phone, code } = await scanned();
     await computer.page.route('**/v1/session/destroy', (route) => route.abort());
@@ -315,7 +329,12 @@ async function typeInto(page: Page, section: string, text: string): Promise<void
   test('removes the QR code and ends the session when its time is up', async () => {
     const { computer, phone } = await scanned();
     await phone.page.locator('#confirm-account').waitFor();
-    await computer.page.clock.fastForward('05:00');
+    await computer.page.clock.fastForward('02:00');
+    await computer.page
+      .getByRole('timer')
+      .filter({ hasText: /^2:\d\d$/ })
+      .waitFor();
+    await computer.page.clock.fastForward('03:00');
     expect(await outcomeOn(computer.page)).toMatch('expired');
     expect(await computer.page.locator('#qr-code').getAttribute('src')).toBe(null);
     await until('the pairing session has ended', async () => (await computer.entries()).length === 1);
@@ -355,7 +374,9 @@ async function typeInto(page: Page, section: string, text: string): Promise<void
       return page.locator('h1:visible').innerText();
     };
     const setupTitle = await check(computer, 'pair-setup');
-    expect(await computer.page.locator('#server-url:has(~ ol ~ #pair-sign-in)').innerText()).toBe(box.accountsUrl);
+    expect(await computer.page.locator('#device-ios .url').textContent()).toBe(box.accountsUrl);
+    await computer.page.locator('#device-android > summary').press('Enter');
+    await check(computer, 'device-android .warning');
     await computer.signIn();
     await check(computer, 'pair-scan');
     await phone.open(await computer.code());

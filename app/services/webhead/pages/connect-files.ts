@@ -7,6 +7,7 @@ import {
   type Preferences,
   userJsFile,
 } from '../../../platform/firefox-preferences.ts';
+import { escapeHtml } from './fields.ts';
 import type { PageLanguage } from './texts.ts';
 
 /** The usual folders, by operating system or package format. */
@@ -108,10 +109,10 @@ function fileHtml({ path, text }: PreferenceFile, texts: FileTexts): string {
   const url = `data:application/octet-stream;base64,${Buffer.from(text).toString('base64')}`;
   const destination = name === path ? '' : `<br>${texts.saveAs} ${code(path)}`;
   return `<p><a download="${name}" href="${url}">${texts.download} ${name}</a>${destination}</p>
-<pre class="secret">${code(text)}</pre>`;
+<pre class="secret" tabindex="0">${code(text)}</pre>`;
 }
 
 /** Renders text that users copy or type exactly. */
 export function code(text: string): string {
-  return `<code translate="no">${text.replaceAll('&', '&amp;').replaceAll('<', '&lt;')}</code>`;
+  return `<code translate="no">${escapeHtml(text)}</code>`;
 }

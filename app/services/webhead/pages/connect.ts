@@ -4,6 +4,7 @@ import { encodeQR } from 'qr';
 import { isLoopbackUrl } from '../../../platform/addresses.ts';
 import { accountPreferences, type Preferences } from '../../../platform/firefox-preferences.ts';
 import { preferenceFilesHtml } from './connect-files.ts';
+import { escapeHtml } from './fields.ts';
 import type { PageLanguage } from './texts.ts';
 
 const DESKTOP_PREFERENCE = 'identity.fxaccounts.autoconfig.uri';
@@ -12,9 +13,12 @@ const ENABLED_PREFERENCE = 'identity.fxaccounts.enabled';
 
 /** Phones show their hidden settings only in English, so those names are not translated. */
 const ENGLISH = {
-  intro: 'Firefox must know this server before you sign in. Enter this URL on each device, as shown below:',
+  question: 'Which device do you want to connect?',
+  intro: 'Firefox must know this server’s URL before you sign in:',
+  qrSummary: 'Copy the URL with the phone’s camera',
   qrCode: 'QR code of the URL',
-  qrHint: 'Scan it with the camera app to copy the URL. Firefox’s scanner for pairing does not accept it.',
+  qrHint:
+    '<strong>This code only holds the URL. It does not pair or sign in.</strong> Scan it with the camera app, not with Firefox, and copy the URL.',
   signOut: 'If Firefox is signed in to another account, sync once more and sign out. Keep the data on the device.',
   loopback:
     'Only this computer can reach that URL. For other devices, the operator must give the server a public https URL.',
@@ -25,14 +29,17 @@ const ENGLISH = {
     'Open Settings, <em>Account and sync</em>, and sign in.',
   ],
   allowHttp: `Also create <code>${HTTP_PREFERENCE}</code> with the value <code>true</code>.`,
-  android: 'Android',
+  /** HTML that follows a phone's steps. */
+  pairingOffer: '',
+  phone: 'Phone or tablet',
+  android: 'Android phone or tablet',
   androidSteps: [
     'In Settings, <em>About Firefox</em>, tap the logo five times.',
     'Go back, open <em>Sync Debug</em>, and enter the URL as <em>Custom Mozilla account server</em>. Leave <em>Custom Sync server</em> empty.',
     'Stop Firefox and open it again.',
     'In Settings, sign in with your email instead of scanning a code.',
   ],
-  ios: 'iPhone and iPad',
+  ios: 'iPhone or iPad',
   iosSteps: [
     'In Settings, tap the version of Firefox five times.',
     'Open <em>Advanced Sync Settings</em>, turn on <em>Use Custom FxA Content Server</em>, and enter the URL.',
@@ -44,10 +51,12 @@ const ENGLISH = {
 export type ConnectTexts = typeof ENGLISH;
 
 const BRAZILIAN_PORTUGUESE: ConnectTexts = {
-  intro:
-    'O Firefox precisa conhecer este servidor antes de você entrar. Informe esta URL em cada dispositivo, como mostrado abaixo:',
+  question: 'Qual dispositivo você quer conectar?',
+  intro: 'O Firefox precisa conhecer a URL deste servidor antes de você entrar:',
+  qrSummary: 'Copiar a URL com a câmera do celular',
   qrCode: 'Código QR da URL',
-  qrHint: 'Leia com o aplicativo da câmera para copiar a URL. O leitor de pareamento do Firefox não o aceita.',
+  qrHint:
+    '<strong>Este código contém apenas a URL. Ele não pareia nem faz entrar.</strong> Leia-o com o aplicativo da câmera, não com o Firefox, e copie a URL.',
   signOut:
     'Se o Firefox estiver conectado a outra conta, sincronize mais uma vez e saia. Mantenha os dados no dispositivo.',
   loopback:
@@ -59,14 +68,16 @@ const BRAZILIAN_PORTUGUESE: ConnectTexts = {
     'Abra Configurações, <em>Conta e sincronização</em>, e entre.',
   ],
   allowHttp: `Crie também <code>${HTTP_PREFERENCE}</code> com o valor <code>true</code>.`,
-  android: 'Android',
+  pairingOffer: '',
+  phone: 'Celular ou tablet',
+  android: 'Celular ou tablet Android',
   androidSteps: [
     'Em Configurações, <em>Sobre o Firefox</em>, toque cinco vezes no logotipo.',
     'Volte, abra <em>Sync Debug</em> e informe a URL em <em>Custom Mozilla account server</em>. Deixe <em>Custom Sync server</em> vazio.',
     'Encerre o Firefox e abra-o de novo.',
     'Em Configurações, entre com seu e-mail em vez de ler um código.',
   ],
-  ios: 'iPhone e iPad',
+  ios: 'iPhone ou iPad',
   iosSteps: [
     'Em Configurações, toque cinco vezes na versão do Firefox.',
     'Abra <em>Advanced Sync Settings</em>, ative <em>Use Custom FxA Content Server</em> e informe a URL.',
@@ -79,6 +90,7 @@ const BRAZILIAN_PORTUGUESE: ConnectTexts = {
 const qrCodeByUrl = new Map<string, string>();
 
 /**
+ * Asks which device the user has. Each answer opens its own steps, which needs no script.
  * @param changes replaces texts, for a server that needs other settings
  * @param preferences the content of the files that computers can download
  */
@@ -91,40 +103,59 @@ export function connectInstructions(
   const texts = { ...connectTexts(language), ...changes };
   const needsHttp = url.startsWith('http:') && texts.allowHttp !== '';
   const desktopSteps = texts.desktopSteps.toSpliced(1, 0, ...(needsHttp ? [texts.allowHttp] : []));
-  const heading = `<p>${texts.intro}</p>\n<p id="server-url" class="secret" translate="no">${url}</p>`;
-  const desktop = `<p class="warning">${texts.signOut}</p>
-${stepList(texts.desktop, desktopSteps)}
+  const desktop = `${urlHtml(texts, url, 'server-url')}
+${stepList(desktopSteps)}
 ${preferenceFilesHtml(language, preferences)}`;
-  if (isLoopbackUrl(url)) return `${heading}\n<p class="hint">${texts.loopback}</p>\n${desktop}`;
-  const qrCode = qrCodeByUrl.get(url) ?? encodeQR(url, 'data-url', { border: 4, scale: 5 });
-  qrCodeByUrl.set(url, qrCode);
-  return `${heading}
-<img id="qr-code" src="${qrCode}" alt="${texts.qrCode}">
-<p class="hint">${texts.qrHint}</p>
-${desktop}
-${stepList(texts.android, texts.androidSteps)}
-${stepList(texts.ios, texts.iosSteps)}`;
+  const phones = isLoopbackUrl(url)
+    ? deviceHtml('phone', texts.phone, `<p>${texts.loopback}</p>${texts.pairingOffer}`)
+    : phonesHtml(texts, url);
+  return `<h2>${texts.question}</h2>
+<div class="devices">${deviceHtml('computer', texts.desktop, desktop)}\n${phones}</div>`;
 }
 
 /** Returns the steps that set the server on a phone, without the last one, which is the sign-in. */
 export function phoneSetupHtml(language: PageLanguage, url: string): string {
   const texts = connectTexts(language);
-  return `<p id="server-url" class="secret" translate="no">${url}</p>
-${isLoopbackUrl(url) ? `<p class="hint">${texts.loopback}</p>` : ''}
-${stepList(texts.android, texts.androidSteps.slice(0, -1), 'h3')}
-${stepList(texts.ios, texts.iosSteps.slice(0, -1), 'h3')}`;
+  const steps = { androidSteps: texts.androidSteps.slice(0, -1), iosSteps: texts.iosSteps.slice(0, -1) };
+  return `${isLoopbackUrl(url) ? `<p class="hint">${texts.loopback}</p>` : ''}
+<div class="devices">${phonesHtml({ ...texts, ...steps }, url)}</div>`;
 }
 
-/** Returns the changes that replace the phones' sign-in step. */
-export function withLastPhoneStep(language: PageLanguage, step: string): Partial<ConnectTexts> {
+/** Returns the changes that offer pairing in the phones' steps. Both arguments are HTML. */
+export function withPairing(language: PageLanguage, offer: string, lastStep: string): Partial<ConnectTexts> {
   const { androidSteps, iosSteps } = connectTexts(language);
-  return { androidSteps: androidSteps.with(-1, step), iosSteps: iosSteps.with(-1, step) };
+  return { pairingOffer: offer, androidSteps: androidSteps.with(-1, lastStep), iosSteps: iosSteps.with(-1, lastStep) };
 }
 
 function connectTexts(language: PageLanguage): ConnectTexts {
   return language === 'pt-BR' ? BRAZILIAN_PORTUGUESE : ENGLISH;
 }
 
-function stepList(title: string, steps: readonly string[], heading: 'h2' | 'h3' = 'h2'): string {
-  return `<${heading}>${title}</${heading}>\n<ol>${steps.map((step) => `<li>${step}</li>`).join('')}</ol>`;
+function phonesHtml(texts: ConnectTexts, url: string): string {
+  const start = `${urlHtml(texts, url)}\n${isLoopbackUrl(url) ? '' : urlCodeHtml(texts, url)}`;
+  return `${deviceHtml('android', texts.android, start + stepList(texts.androidSteps) + texts.pairingOffer)}
+${deviceHtml('ios', texts.ios, start + stepList(texts.iosSteps) + texts.pairingOffer)}`;
+}
+
+function deviceHtml(device: string, title: string, content: string): string {
+  return `<details id="device-${device}"><summary>${title}</summary>\n${content}</details>`;
+}
+
+function urlHtml(texts: ConnectTexts, url: string, id?: string): string {
+  return `<p class="warning">${texts.signOut}</p>
+<p>${texts.intro}</p>
+<p${id === undefined ? '' : ` id="${id}"`} class="secret url" translate="no">${escapeHtml(url)}</p>`;
+}
+
+/** Users take any QR code for the one that pairs, so this one appears only on request, below what it is for. */
+function urlCodeHtml(texts: ConnectTexts, url: string): string {
+  const qrCode = qrCodeByUrl.get(url) ?? encodeQR(url, 'data-url', { border: 4, scale: 4 });
+  qrCodeByUrl.set(url, qrCode);
+  return `<details class="url-code"><summary>${texts.qrSummary}</summary>
+<p>${texts.qrHint}</p>
+<img src="${qrCode}" alt="${texts.qrCode}"></details>`;
+}
+
+function stepList(steps: readonly string[]): string {
+  return `<ol>${steps.map((step) => `<li>${step}</li>`).join('')}</ol>`;
 }

@@ -3,11 +3,12 @@
  * submission.
  */
 
-import { connectInstructions, withLastPhoneStep } from './connect.ts';
+import { connectInstructions, withPairing } from './connect.ts';
 import {
   codeField,
   EMAIL_INPUT_ATTRIBUTES,
   emailField,
+  escapeHtml,
   HIDDEN_USERNAME_INPUT,
   newPasswordFields,
   passwordField,
@@ -52,7 +53,8 @@ interface PageOptions {
 }
 
 /** Renders a complete page. No request data is interpolated: the script reads codes and tokens from the URL. */
-export function pageHtml(options: PageOptions): string {
+export function pageHtml(settings: PageOptions): string {
+  const options = { ...settings, base: escapeHtml(settings.base) };
   const { page, language, publicUrl, redirectDomain, base, script, style, passwords } = options;
   const texts = { ...pageTexts(language), ...(options.hasMail ? {} : NO_MAIL_TEXTS[language]) };
   const { title, main } = PAGE_RENDERERS[page](texts, options);
@@ -63,7 +65,7 @@ export function pageHtml(options: PageOptions): string {
     head: `<link rel="icon" href="${base}/assets/avatar.svg">
 <link rel="stylesheet" href="${base}/assets/${style}">
 <script type="module" src="${base}/assets/${script}"></script>`,
-    bodyAttributes: ` data-page="${page}" data-url="${publicUrl}" data-passwords="${base}/assets/${passwords}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}"`,
+    bodyAttributes: ` data-page="${page}" data-url="${escapeHtml(publicUrl)}" data-passwords="${base}/assets/${passwords}" data-redirect-domain="${escapeHtml(redirectDomain)}" data-mail="${options.hasMail}"`,
     main: `<noscript><p class="notice">${texts.noScript}</p></noscript>
 ${main}
 <p id="status" role="status" aria-live="polite" tabindex="-1"></p>
@@ -95,7 +97,7 @@ ${head}
 </head>
 <body${bodyAttributes}>
 <main>
-<p class="server">${pageTexts(language).server} <strong translate="no">${new URL(publicUrl).host}</strong></p>
+<p class="server">${pageTexts(language).server} <strong translate="no">${escapeHtml(new URL(publicUrl).host)}</strong></p>
 ${main}
 </main>
 </body>
@@ -154,9 +156,9 @@ ${passwordField(texts)}
 
 function connectMain(texts: PageTexts, { base, language, publicUrl, hasPairing }: PageOptions): string {
   const { offer, lastStep } = pairingTexts(language);
+  const changes = hasPairing ? withPairing(language, pairingLink(offer, publicUrl), lastStep) : {};
   return `<h1>${texts.connect}</h1>
-${hasPairing ? `<p><a href="${publicUrl}/pair">${offer}</a></p>` : ''}
-${connectInstructions(language, publicUrl, hasPairing ? withLastPhoneStep(language, lastStep) : {})}
+${connectInstructions(language, publicUrl, changes)}
 <p class="other"><a href="${base}/">${texts.accountTitle}</a></p>`;
 }
 
@@ -169,7 +171,7 @@ function singleButtonMain(form: 'verify' | 'unlock', title: string, texts: PageT
 
 /** All sections start hidden, and the script shows one at a time. */
 function accountMain(texts: PageTexts, options: PageOptions): string {
-  const { base } = options;
+  const { base, language, publicUrl, hasPairing } = options;
   return `<section id="signing-in" hidden>
 <h1>${texts.signIn}</h1>
 <p>${texts.accountIntro}</p>
@@ -205,7 +207,8 @@ ${securitySteps(texts)}
 <h2 id="clients-title">${texts.clients}</h2>
 <ul id="clients" aria-labelledby="clients-title"></ul>
 ${connectLink(texts, base)}
-<p class="buttons"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
+${hasPairing ? pairingLink(pairingTexts(language).link, publicUrl) : ''}
+<p class="buttons stacked"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
 ${securitySettings(texts)}
 ${passwordHistoryLink(options)}
 <h2>${texts.stored}</h2>
@@ -217,6 +220,7 @@ ${passwordHistoryLink(options)}
 <form id="delete-stored">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <button type="submit" class="danger">${texts.deleteStored}</button></form></details>
+<h2>${texts.manageAccount}</h2>
 <details><summary>${texts.changePassword}</summary>
 <form id="change">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts, 'oldPassword')}
@@ -226,7 +230,7 @@ ${newPasswordFields(texts)}<button type="submit">${texts.changePassword}</button
 <form id="destroy">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <button type="submit" class="danger">${texts.destroy}</button></form></details>
-<p class="buttons"><button type="button" id="sign-out" class="second">${texts.signOut}</button></p>
+<p class="buttons stacked"><button type="button" id="sign-out" class="second">${texts.signOut}</button></p>
 </section>
 <section id="signed-out" hidden>
 <h1 tabindex="-1">${texts.accountTitle}</h1>
@@ -252,13 +256,13 @@ function signInSteps(texts: PageTexts): string {
 function securitySettings(texts: PageTexts): string {
   return `<div id="security" hidden>
 <h2>${texts.totp}</h2>
-<div id="totp-off"><p>${texts.totpOff}</p><p class="buttons">${secondaryButton('add-totp', texts.addTotp)}</p></div>
+<div id="totp-off"><p>${texts.totpOff}</p><p class="buttons stacked">${secondaryButton('add-totp', texts.addTotp)}</p></div>
 <div id="totp-on"><p>${texts.totpOn} <strong id="codes-left"></strong></p>
 <p id="no-codes" class="warning">${texts.noCodes}</p>
-<p class="buttons">${secondaryButton('new-codes', texts.newCodes)}${secondaryButton('remove-totp', texts.removeTotp)}</p></div>
+<p class="buttons stacked">${secondaryButton('new-codes', texts.newCodes)}${secondaryButton('remove-totp', texts.removeTotp)}</p></div>
 <h2>${texts.recoveryKey}</h2>
 <p id="key-off">${texts.keyOff}</p><p id="key-on">${texts.keyOn}</p>
-<p class="buttons">${secondaryButton('new-key', texts.newKey)}${secondaryButton('remove-key', texts.removeKey)}</p>
+<p class="buttons stacked">${secondaryButton('new-key', texts.newKey)}${secondaryButton('remove-key', texts.removeKey)}</p>
 </div>`;
 }
 
@@ -291,6 +295,10 @@ function securitySteps(texts: PageTexts): string {
 
 function connectLink(texts: PageTexts, base: string): string {
   return `<p><a href="${base}/connect">${texts.connect}</a></p>`;
+}
+
+function pairingLink(label: string, publicUrl: string): string {
+  return `<p><a href="${escapeHtml(publicUrl)}/pair">${label}</a></p>`;
 }
 
 /** Firefox's Sync engine names. Credit cards are opt-in. */

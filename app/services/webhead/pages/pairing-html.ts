@@ -16,6 +16,7 @@ export function computerSections(texts: PageTexts, { language, publicUrl, base }
   const pairing = pairingTexts(language);
   const cancel = (id: string) =>
     `<p class="other"><button type="button" id="${id}" class="link">${texts.cancel}</button></p>`;
+  const timeLeft = `<p class="hint countdown">${pairing.timeLeft} <strong role="timer"></strong></p>`;
   return `<section id="pair-setup" hidden>
 <h1 tabindex="-1">${pairing.title}</h1>
 <p id="scanned-in-tab" class="warning" hidden>${pairing.scannedInTab}</p>
@@ -37,16 +38,21 @@ ${cancel('cancel-code')}
 <h1 tabindex="-1">${pairing.scanTitle}</h1>
 <p>${pairing.scanIntro}</p>
 <img id="qr-code" alt="${pairing.qrCode}">
+${timeLeft}
 <p class="warning">${pairing.scanWarning}</p>
-<p class="hint">${pairing.scanLifetime}</p>
 ${cancel('cancel-scan')}
 </section>
 <section id="pair-approve" hidden>
 <h1>${pairing.approveTitle}</h1>
-<div id="approve-notes"><p>${pairing.approveIntro} <strong id="phone"></strong></p>
+<div id="approve-notes"><p>${pairing.approveIntro}</p>
+<dl class="facts"><dt>${pairing.account}</dt><dd id="approve-account" translate="no"></dd>
+<dt>${pairing.phone}</dt><dd id="phone"></dd>
+<dt>${pairing.network}</dt><dd id="phone-network"></dd>
+<dt>${pairing.access}</dt><dd>${pairing.accessDetails}</dd></dl>
 <p class="warning">${pairing.approveWarning}</p></div>
 <form id="approve"><label>${pairing.number}<input name="number" inputmode="numeric" autocomplete="off" required maxlength="32" aria-describedby="approve-notes"></label>
 <button type="submit">${pairing.approve}</button></form>
+${timeLeft}
 ${cancel('cancel-approval')}
 </section>
 <section id="pair-waiting" hidden>
@@ -71,11 +77,12 @@ export function phoneSections(texts: PageTexts, language: PageLanguage): string 
 <h1 tabindex="-1">${pairing.confirmTitle}</h1>
 <p id="pair-account" class="secret" translate="no"></p>
 <p id="lookalike" class="warning" hidden>${pairing.lookalike}</p>
-<p>${pairing.confirmWarning}</p>
-<p class="buttons"><button type="button" id="confirm-account">${pairing.confirm}</button>${secondaryButton('reject-account', texts.cancel)}</p>
+<p class="warning">${pairing.confirmWarning}</p>
+<p class="buttons stacked"><button type="button" id="confirm-account">${pairing.confirm}</button>${secondaryButton('reject-account', texts.cancel)}</p>
 </section>
 <section id="phone-number" hidden>
 <h1 tabindex="-1">${pairing.numberTitle}</h1>
 <p id="pair-number" class="secret"></p>
+<p class="buttons stacked">${secondaryButton('cancel-number', texts.cancel)}</p>
 </section>`;
 }

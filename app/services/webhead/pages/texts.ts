@@ -52,6 +52,7 @@ const ENGLISH = {
   deleteStoredWarning:
     'Signed-in devices will upload their data again at their next sync. Data that was only on a lost device cannot be recovered.',
   deleteStoredAdvice: PASSWORD_ADVICE,
+  manageAccount: 'Password and account',
   changePassword: 'Change password',
   oldPassword: 'Current password',
   signOut: 'Sign out',
@@ -158,6 +159,7 @@ const BRAZILIAN_PORTUGUESE: PageTexts = {
     'Os dispositivos conectados enviam de novo o que têm na próxima sincronização. O que só um dispositivo perdido tinha se perde para sempre.',
   deleteStoredAdvice:
     'As senhas salvas podem voltar a versões antigas. Feche o Firefox nos seus outros dispositivos, se ainda puder. Exporte as senhas salvas no dispositivo que você usou por último e sincronize-o primeiro. Depois, exclua o arquivo exportado.',
+  manageAccount: 'Senha e conta',
   changePassword: 'Alterar senha',
   oldPassword: 'Senha atual',
   signOut: 'Sair',

@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { PAIRING_REASON, SESSION_LIFETIME_MS, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { holderChain } from '../../../domain/oauth/holders.ts';
+import { isSameNetwork } from '../../../platform/addresses.ts';
 import { liveSession } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
@@ -129,10 +130,24 @@ function readRequest(service: PairingService): Route {
     authentication: 'sessionToken',
     query: z.object({ id: mailboxId }),
     response: z.object({
-      request: z.object({ message: z.string(), userAgent: z.string(), clientAddress: z.string() }).optional(),
+      request: z
+        .object({
+          message: z.string(),
+          userAgent: z.string(),
+          clientAddress: z.string(),
+          isSameNetwork: z
+            .boolean()
+            .optional()
+            .describe("whether the sender is on the caller's network; absent if the addresses do not tell"),
+        })
+        .optional(),
     }),
     errors: ['UNKNOWN_PAIRING'],
-    handle: async ({ auth, query: { id } }) => ({ request: openAsComputer(service, id, auth.token).request }),
+    handle: async ({ auth, query: { id }, context }) => {
+      const { request } = openAsComputer(service, id, auth.token);
+      if (request === undefined) return {};
+      return { request: { ...request, isSameNetwork: isSameNetwork(request.clientAddress, context.clientAddress) } };
+    },
   });
 }
 

@@ -75,11 +75,23 @@ test('without pairing, no page offers it and its routes do not exist', async () 
   expect((await accounts.app.inject({ url: `/v1/pairing/status?id=${'a'.repeat(22)}` })).statusCode).toBe(404);
 });
 
-test('with pairing, the connect page links to it, and only its two pages load its script', async () => {
+test.each(['/pages/', '/pages/connect', '/pair'])('%s escapes an ampersand in the public URL', async (path) => {
+  const { app, close } = await startAccountsService({ publicUrl: 'https://example.org/a&copy' });
+  try {
+    const { body } = await app.inject({ url: `/a&copy${path}`, headers: BROWSER });
+    expect(body).toContain('data-url="https://example.org/a&amp;copy"');
+    expect(body).not.toContain('a&copy');
+  } finally {
+    await close();
+  }
+});
+
+test('with pairing, the connect and account pages link to it, and only its two pages load its script', async () => {
   const { app, service, close } = await startAccountsService({ hasPairing: true });
   const html = async (url: string) => (await app.inject({ url, headers: BROWSER })).body;
   try {
-    expect(await html('/pages/connect')).toContain(`href="${service.publicUrl}/pair"`);
+    for (const url of ['/pages/connect', '/settings'])
+      expect(await html(url)).toContain(`href="${service.publicUrl}/pair"`);
     for (const url of ['/pair', '/pair/supp']) expect(await html(url)).toContain('/pairing.js');
     for (const url of ['/', '/pages/connect', '/pair/other']) expect(await html(url)).not.toContain('/pairing.js');
   } finally {

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { ANDROID_ID, SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { mailText } from '../../../../app/mail/texts.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
-import { AUTHORIZATION_REQUEST, redemption, SYNC } from '../../../support/oauth-client.ts';
+import { AUTHORIZATION_REQUEST, redemption, SYNC, signedBy } from '../../../support/oauth-client.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
 import { until } from '../../../support/until.ts';
 
@@ -220,6 +220,27 @@ describe('a pairing mailbox', () => {
     const respond = (message: string) => errnoOf(client.sendPairingResponse(session, { id, message }));
     expect([await respond('code'), await respond('code'), await respond('other')]).toEqual(['ok', 'ok', 107]);
     expect(await client.pairingStatus(id)).toEqual({ state: 'approved', message: 'code' });
+  });
+
+  test.each([
+    ['203.0.113.5', '203.0.113.5', true],
+    ['2001:db8:0:1::5', '2001:db8:0:1::6', true],
+    ['192.168.1.5', '192.168.1.6', true],
+    ['203.0.113.5', '203.0.113.6', false],
+    ['203.0.113.5', '2001:db8::6', undefined],
+    ['192.168.1.5', '203.0.113.6', undefined],
+    ['172.17.0.1', '172.17.0.1', undefined],
+  ])('tells a computer at %s whether a phone at %s shares its network: %s', async (computer, phone, expected) => {
+    const { session, id } = await startPairing();
+    const payload = { id, token, message: 'a' };
+    await accounts.app.inject({ method: 'POST', url: '/v1/pairing/request', payload, remoteAddress: phone });
+    const url = `/v1/pairing/request?id=${id}`;
+    const response = await accounts.app.inject({
+      url,
+      headers: signedBy(session, 'GET', url),
+      remoteAddress: computer,
+    });
+    expect(response.json().request.isSameNetwork).toBe(expected);
   });
 
   test('accepts one of several phones that race', async () => {

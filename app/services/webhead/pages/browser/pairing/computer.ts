@@ -62,6 +62,7 @@ export function runComputerPage(client: AccountsClient, query: URLSearchParams):
     current = pairing;
     const url = pairingUrl(PUBLIC_URL, pairing);
     element<HTMLImageElement>('qr-code').src = encodeQR(url, 'data-url', { border: 4, scale: 6 });
+    showCountdown(pairing);
     show('pair-scan');
     void follow(pairing).then((outcome) => end(pairing, outcome));
   };
@@ -74,7 +75,7 @@ export function runComputerPage(client: AccountsClient, query: URLSearchParams):
     if (received === undefined) return 'expired';
     pairing.request = parsePhoneRequest(await decryptMessage(pairing, 'request', received.message));
     if (pairing.request === undefined) return 'invalidRequest';
-    if (!pairing.isEnded) askForNumber(received);
+    if (!pairing.isEnded) askForNumber(session.email, received);
     await nextStatus(client, { id, deadline }, ['requested']);
     if (pairing.response === undefined) return 'expired';
     const status = await nextStatus(client, { id, deadline: expiresAt }, ['requested', 'approved']);
@@ -129,8 +130,20 @@ async function createPairing(client: AccountsClient, session: NewSession): Promi
   return { id, secret, session, keys, expiresAt: Date.now() + expiresInMs, wrongNumbers: 0 };
 }
 
-function askForNumber({ userAgent, clientAddress }: PairingRequest): void {
-  element('phone').textContent = `${browserLabel(userAgent) ?? message('aBrowser')}, ${clientAddress}`;
+/** Updates the time left every second, until the pairing ends. */
+function showCountdown(pairing: Pairing): void {
+  if (pairing.isEnded) return;
+  const seconds = Math.max(0, Math.round((pairing.expiresAt - REDEMPTION_MS - Date.now()) / 1000));
+  const text = `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
+  for (const timer of document.querySelectorAll('[role=timer]')) timer.textContent = text;
+  setTimeout(() => showCountdown(pairing), 1000);
+}
+
+function askForNumber(email: string, { userAgent, clientAddress, isSameNetwork }: PairingRequest): void {
+  element('approve-account').textContent = email;
+  element('phone').textContent = browserLabel(userAgent) ?? message('aBrowser');
+  const network = pairingMessage(isSameNetwork ? 'sameNetwork' : 'otherNetwork');
+  element('phone-network').textContent = isSameNetwork === undefined ? clientAddress : `${network} (${clientAddress})`;
   element<HTMLFormElement>('approve').reset();
   show('pair-approve');
 }

@@ -6,6 +6,9 @@ const ENGLISH = {
   expired: 'The pairing has expired or was interrupted. Start again.',
   unconfirmed: 'The phone did not confirm the pairing. Look for it on your account page, or start again.',
   invalidRequest: 'The pairing was stopped, because the request is not that of Firefox for Android or iOS.',
+  // Both are followed by the phone's IP address.
+  sameNetwork: 'The same as this computer',
+  otherNetwork: 'Not the same as this computer. That is normal on mobile data',
   wrongNumber: 'That is not the number that the phone shows.',
   tooManyNumbers: 'The pairing was stopped after three wrong numbers. No device was connected.',
   signedIn: 'Firefox is signing in, and will then sync. You can close this page.',
@@ -22,6 +25,8 @@ const BRAZILIAN_PORTUGUESE: Record<PairingMessageName, string> = {
   expired: 'O pareamento expirou ou foi interrompido. Comece de novo.',
   unconfirmed: 'O celular não confirmou o pareamento. Procure-o na página da sua conta ou comece de novo.',
   invalidRequest: 'O pareamento foi interrompido, porque a solicitação não é do Firefox para Android ou iOS.',
+  sameNetwork: 'A mesma deste computador',
+  otherNetwork: 'Não é a mesma deste computador. Isso é normal com dados móveis',
   wrongNumber: 'Esse não é o número que o celular mostra.',
   tooManyNumbers: 'O pareamento foi interrompido após três números errados. Nenhum dispositivo foi conectado.',
   signedIn: 'O Firefox está entrando e vai sincronizar em seguida. Você pode fechar esta página.',

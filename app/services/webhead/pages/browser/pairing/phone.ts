@@ -99,8 +99,10 @@ export function runPhonePage(client: AccountsClient, query: URLSearchParams, ini
   const receiveGrant = async (qrCode: PairingQrCode): Promise<PairingMessageName> => {
     const deadline = Date.now() + SESSION_LIFETIME_MS[PAIRING_REASON];
     const status = await nextStatus(client, { id: qrCode.id, deadline }, ['requested']);
-    if (status?.message === undefined) return 'unknown';
+    if (status?.message === undefined) return scan.outcome ?? 'unknown';
     const grant = await decryptMessage(qrCode, 'response', status.message);
+    // The user may have canceled meanwhile.
+    if (scan.outcome !== undefined) return scan.outcome;
     if (typeof grant['code'] !== 'string' || grant['state'] !== scan.state) return 'invalidResponse';
     // Firefox may reload the page as soon as it has the code.
     update({ state: scan.state, outcome: 'signedIn' });
@@ -111,7 +113,7 @@ export function runPhonePage(client: AccountsClient, query: URLSearchParams, ini
   onPress('confirm-account', () =>
     withMailbox(async () => (scan.qrCode === undefined ? '' : sendRequest(scan.qrCode))),
   );
-  onPress('reject-account', async () => end('canceled'));
+  for (const id of ['reject-account', 'cancel-number']) onPress(id, async () => end('canceled'));
   element('reload').addEventListener('click', () => location.reload());
   show('phone-status');
   void runAction([], () => withMailbox(start)).then(() => {
