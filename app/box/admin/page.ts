@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sha256 } from '../../platform/hmac.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
+import { escapeHtml } from '../../services/webhead/pages/fields.ts';
 import { documentHtml } from '../../services/webhead/pages/html.ts';
 import { adminUrlOf } from './token-file.ts';
 
@@ -16,7 +17,6 @@ export interface AdminPage {
 interface PageOptions {
   /** The release's built pages. */
   readonly pagesFolder: string;
-  /** It is not escaped, because the settings allow no markup in a URL. */
   readonly publicUrl: string;
   readonly hasLocalAccounts: boolean;
 }
@@ -41,10 +41,12 @@ const SIGN_IN = `<section id="setup" hidden>
 <p class="other">Until the first sign-in, each start of the server prints a link to a new token. If the token is lost, run <code>picl-idp admin reset-token</code>.</p>
 </section>`;
 
-const STATUS = `<div><dt>Version</dt><dd id="version"></dd></div>
-<div><dt>Health</dt><dd id="health"></dd></div>
+const SERVER = `<div><dt>Version</dt><dd id="version"></dd></div>
 <div><dt>Disk</dt><dd id="disk"></dd></div>
-<div><dt>Capacity</dt><dd id="capacity"></dd></div>
+<div><dt>Capacity</dt><dd id="capacity"></dd></div>`;
+
+/** Only what may need action comes before the users. */
+const STATUS = `<div><dt>Health</dt><dd id="health"></dd></div>
 <div><dt>Backups</dt><dd><div id="backups"></div><details id="backup-list" hidden><summary>All backups</summary><ul id="backup-files"></ul></details><p class="buttons"><button type="button" id="back-up" class="second" hidden>Back up now</button><button type="button" id="dismiss" class="second" hidden>Dismiss the notice</button></p></dd></div>`;
 
 const MAIL = `<div><dt>Email</dt><dd><p id="mail"></p><details id="mail-test" hidden><summary>Send a test email</summary>
@@ -86,11 +88,11 @@ export async function renderAdminPage({ pagesFolder, publicUrl, hasLocalAccounts
     title: 'Admin',
     publicUrl,
     head: `<link rel="icon" href="data:,">\n<style>${style}</style>\n<script type="module">${script}</script>`,
-    bodyAttributes: ` data-api="${pathPrefixOf(url)}/api" data-local-accounts="${hasLocalAccounts}"`,
+    bodyAttributes: ` data-api="${escapeHtml(pathPrefixOf(url))}/api" data-local-accounts="${hasLocalAccounts}"`,
     main: `<noscript><p class="warning">This page needs JavaScript.</p></noscript>
 <section id="insecure" hidden>
 <h1 tabindex="-1">This connection is not encrypted</h1>
-<p>Others could read the admin token. Open <a href="${url}">${url}</a> instead.</p>
+<p>Others could read the admin token. Open <a href="${escapeHtml(url)}">${escapeHtml(url)}</a> instead.</p>
 </section>
 ${SIGN_IN}
 ${signedInHtml(hasLocalAccounts)}
@@ -108,7 +110,6 @@ function signedInHtml(hasLocalAccounts: boolean): string {
 <h2>Status</h2>
 <dl>
 ${STATUS}
-${hasLocalAccounts ? MAIL : ''}
 </dl>
 ${hasLocalAccounts ? INVITATION : `${REJECTED_USERS}\n${ALLOW_FORM}`}
 <h2 id="users-title" tabindex="-1">Users</h2>
@@ -119,6 +120,11 @@ ${hasLocalAccounts ? INVITATION : `${REJECTED_USERS}\n${ALLOW_FORM}`}
 <div id="users-warning"></div>
 <ul id="users"></ul>
 <p class="buttons"><button type="button" id="previous" class="second" hidden>Previous page</button><button type="button" id="next" class="second" hidden>Next page</button></p>
+<h2>Server</h2>
+<dl>
+${SERVER}
+${hasLocalAccounts ? MAIL : ''}
+</dl>
 </section>`;
 }
 

@@ -306,6 +306,11 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
         changed,
         '<b>by hand.tar.gz',
       ]);
+      expect(await page.locator('#backup-files li > :first-child').allTextContents()).toEqual([
+        expect.stringMatching(/^\d+ \w+ \d{4}, \d\d:\d\d$/),
+        expect.stringMatching(/^\d+ \w+ \d{4}, \d\d:\d\d$/),
+        'Unknown date',
+      ]);
       expect(await page.locator('#backup-files p').allTextContents()).toEqual([
         expect.stringMatching(/^Verified when written · .* KiB$/),
         expect.stringMatching(/^Changed or unreadable/),

@@ -91,7 +91,9 @@ function describeChecks(checks: readonly HealthCheck[]): readonly HTMLElement[] 
 function describeDisk(disk: Status['disk']): HTMLElement | string {
   if (disk === null) return 'Unknown';
   const { freeBytes, totalBytes } = disk;
-  return createUsage(`${formatSize(freeBytes)} free of ${formatSize(totalBytes)}`, totalBytes - freeBytes, totalBytes);
+  const usedBytes = totalBytes - freeBytes;
+  const text = `${formatSize(usedBytes)} of ${formatSize(totalBytes)} used, ${formatSize(freeBytes)} free`;
+  return createUsage(text, usedBytes, totalBytes);
 }
 
 function describeNodes(nodes: readonly StorageNode[] | null): readonly (HTMLElement | string)[] {
@@ -128,10 +130,11 @@ function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
 function describeBackupList({ backups, omitted }: BackupList): readonly HTMLElement[] {
   const rows = backups.map(({ name, state, written }) => {
     const facts = [BACKUP_STATES[state]];
-    if (written !== undefined) facts.push(formatTime(written.madeAt), formatSize(written.bytes));
+    if (written !== undefined) facts.push(formatSize(written.bytes));
     if (written?.isBeforeMigration === true) facts.push('before a migration');
     const className = state === 'verified' || state === 'unknown' ? 'hint' : 'warning';
-    return create('li', '', create('code', '', name), create('p', className, facts.join(' · ')));
+    const date = create('strong', '', written === undefined ? 'Unknown date' : formatTime(written.madeAt));
+    return create('li', '', date, create('p', className, facts.join(' · ')), create('code', 'hint', name));
   });
   return omitted === 0 ? rows : [...rows, create('li', 'hint', `And ${omitted.toLocaleString('en')} more`)];
 }
