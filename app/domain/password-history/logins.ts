@@ -24,13 +24,13 @@ const OPTIONAL_TEXT_FIELDS = ['username', 'formSubmitURL', 'httpRealm'] as const
 /** @param cleartext the parsed JSON of the record with this id, or undefined if it could not be decrypted */
 export function parsePasswordRecord(id: string, cleartext: unknown): PasswordRecord {
   const fields: Readonly<Record<string, unknown>> = Object(cleartext);
-  // Only the inner id is authenticated.
-  if (fields['id'] !== id) return 'unreadable';
+  // The inner id is optional: the Rust engine's tombstones have none.
+  if ((fields['id'] ?? id) !== id) return 'unreadable';
   if (fields['deleted']) return 'tombstone';
   const isValid =
     [fields['hostname'], fields['password']].every((value) => typeof value === 'string' && value !== '') &&
     OPTIONAL_TEXT_FIELDS.every((name) => typeof (fields[name] ?? '') === 'string');
-  return isValid ? (fields as Login) : 'unreadable';
+  return isValid ? ({ ...fields, id } as Login) : 'unreadable';
 }
 
 /**

@@ -233,6 +233,11 @@ test.each([
   expect(parsePasswordRecord('a', cleartext)).toBe('unreadable'),
 );
 
+test('a cleartext without an id belongs to its record', () => {
+  expect(parsePasswordRecord('a', { deleted: true })).toBe('tombstone');
+  expect(parsePasswordRecord('a', { ...login('a'), id: undefined })).toEqual(login('a'));
+});
+
 test.each([
   ['{"storageVersion":5,"engines":{"passwords":{"version":1}}}', true],
   ['{"storageVersion":5,"engines":{"passwords":{"version":1}},"declined":["passwords"]}', false],
