@@ -19,7 +19,7 @@ export function passwordHistoryLink({ language, base, passwordHistoryDays }: His
   if (passwordHistoryDays === 0) return '';
   const history = passwordHistoryTexts(language);
   return `<h2>${history.title}</h2>
-<p>${history.retention(passwordHistoryDays)}</p>
+<p>${history.retention(passwordHistoryDays)} ${history.erasedWithData}</p>
 <p><a href="${base}${PASSWORD_HISTORY_PAGE_PATH}">${history.open}</a></p>`;
 }
 

@@ -6,6 +6,7 @@ const ENGLISH = {
   title: 'Password history',
   retention: (days: number) =>
     `This server keeps your deleted and changed saved passwords for ${days} ${days === 1 ? 'day' : 'days'}, still encrypted, unless you turn that off.`,
+  erasedWithData: 'Deleting your synced data also erases this history.',
   open: 'Restore a saved password, or erase the history',
   signInIntro: 'To open your history, sign in again. This adds no device, and lasts only a few minutes.',
   syncFirst: 'First sync every device.',
@@ -32,6 +33,7 @@ const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
   title: 'Histórico de senhas',
   retention: (days) =>
     `Este servidor guarda por ${days} ${days === 1 ? 'dia' : 'dias'} as senhas salvas que você excluiu ou alterou, ainda criptografadas, a menos que você desative isso.`,
+  erasedWithData: 'Excluir os dados sincronizados também apaga este histórico.',
   open: 'Restaurar uma senha salva ou apagar o histórico',
   signInIntro: 'Para abrir seu histórico, entre de novo. Isso não adiciona um dispositivo e dura só alguns minutos.',
   syncFirst: 'Primeiro sincronize todos os dispositivos.',
