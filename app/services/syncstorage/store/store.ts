@@ -127,7 +127,7 @@ export function createSqliteStore(
   };
   const prepareAccess = createAccessCheck(deps);
   return {
-    users: writes.wrap(createUserOperations(deps)),
+    users: writes.wrap(createUserOperations(deps, prepareAccess)),
     passwordHistory:
       recordingSince === null
         ? undefined
@@ -190,9 +190,8 @@ function createAccessCheck(deps: Dependencies): (caller: Caller) => Task {
   };
 }
 
-function createUserOperations(deps: Dependencies): UserOperations {
+function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller) => Task): UserOperations {
   const { reader, writer, batches, cleaner, revoked, leases, history, writeLock, flush } = deps;
-  const prepareAccess = createAccessCheck(deps);
   /** `purge` deletes like a client, and so can a device that still has a token for a revoked uid. */
   const discardHistoryIfAbandoned = (caller: Caller) => {
     const { uid, validAt } = caller;
