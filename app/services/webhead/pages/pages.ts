@@ -42,11 +42,8 @@ const ACCOUNT_PATHS = [
   '/post_verify/*',
 ];
 
-/** The keys of `manifest.json`, whose values are the names of the built files. */
-const ASSET_KEYS = ['script', 'pairingScript', 'historyScript', 'style', 'historyStyle', 'passwords'] as const;
-type AssetKey = (typeof ASSET_KEYS)[number];
-
-const ASSET_TYPES: Readonly<Record<AssetKey, string>> = {
+/** The keys of `manifest.json`, whose values are the names of the built files, and the type of each file. */
+const ASSET_TYPES = {
   script: 'text/javascript',
   pairingScript: 'text/javascript',
   historyScript: 'text/javascript',
@@ -54,6 +51,8 @@ const ASSET_TYPES: Readonly<Record<AssetKey, string>> = {
   historyStyle: 'text/css',
   passwords: 'text/plain',
 };
+type AssetKey = keyof typeof ASSET_TYPES;
+const ASSET_KEYS = Object.keys(ASSET_TYPES) as AssetKey[];
 
 /** The pages that load other files than `script` and `style`. */
 const OWN_ASSETS: Partial<Record<PageName, { readonly script: AssetKey; readonly style?: AssetKey }>> = {
