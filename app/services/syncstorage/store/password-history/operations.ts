@@ -80,14 +80,14 @@ export function createHistoryOperations(database: DatabaseSync, deps: Dependenci
     },
     *erase(caller) {
       yield* prepareAccess(caller);
-      yield* history.eraseAccount(caller.owner, isEnabledFor(caller.owner));
+      history.eraseAccount(caller.owner, isEnabledFor(caller.owner));
       yield flush(caller.uid);
     },
     *setEnabled(caller, isEnabled) {
       yield* prepareAccess(caller);
       if (isEnabled && isEnabledFor(caller.owner)) return;
       // Turning it on finds nothing to erase, and sets the time from which the history is complete.
-      yield* history.eraseAccount(caller.owner, isEnabled);
+      history.eraseAccount(caller.owner, isEnabled);
       yield flush(caller.uid);
     },
   };

@@ -13,8 +13,8 @@ export interface HistoryRemoval {
   erase(uid: number): void;
   /** The same for a uid that its account has left, which says nothing about the account's current history. */
   discard(uid: number): void;
-  /** Erases the histories of all the owner's uids, and removes their rows. */
-  eraseAccount(owner: string, isEnabled: boolean): Steps;
+  /** Erases the histories of all the owner's uids in the same way, and saves the owner's off switch. */
+  eraseAccount(owner: string, isEnabled: boolean): void;
   /** Deletes the owner's off switch. */
   forgetAccount(owner: string): void;
   /** Evicts the user's oldest versions until the limits are met. */
@@ -59,7 +59,6 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
     `SELECT number, bytes FROM passwordHistories WHERE bytes > ${passwordHistoryBytes} LIMIT 1`,
   );
   const findErased = database.prepare('SELECT number FROM passwordHistories WHERE uid IS NULL LIMIT 1');
-  const isErased = database.prepare('SELECT 1 FROM passwordHistories WHERE number = ? AND uid IS NULL');
   const selectOwned = database.prepare('SELECT number FROM owners JOIN passwordHistories USING (uid) WHERE owner = ?');
   const detachHistory = database.prepare('UPDATE passwordHistories SET uid = NULL WHERE number = ?');
   const deleteWipes = database.prepare('DELETE FROM passwordHistoryWipes WHERE history = ?');
@@ -91,12 +90,10 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
     deleteWipes.run(history);
     detachHistory.run(history);
   };
-  const cleanErased = (history: number) => {
-    if (!remove(selectVersions(history))) deleteHistory.run(history);
-  };
   const cleanAnyErased = () => {
     const history = findErased.get()?.['number'];
-    if (history !== undefined) cleanErased(Number(history));
+    // The history's row goes last, so that no other user gets its number while it has versions.
+    if (history !== undefined && !remove(selectVersions(history))) deleteHistory.run(history);
     return history !== undefined;
   };
   const eraseUid = (uid: number, isCurrentHistory: boolean) => {
@@ -111,19 +108,11 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
   return {
     erase: (uid) => eraseUid(uid, true),
     discard: (uid) => eraseUid(uid, false),
-    *eraseAccount(owner, isEnabled) {
-      const histories = selectOwned.all(owner).map(({ number }) => Number(number));
+    eraseAccount: (owner, isEnabled) =>
       inTransaction(database, () => {
-        for (const history of histories) detach(history);
+        for (const { number } of selectOwned.all(owner)) detach(Number(number));
         saveAccount.run(owner, Number(isEnabled), now());
-      });
-      // The cleaner may finish first, and another user's history may then get the same number.
-      for (const history of histories)
-        while (isErased.get(history) !== undefined) {
-          inTransaction(database, () => cleanErased(history));
-          yield;
-        }
-    },
+      }),
     forgetAccount: (owner) => void deleteAccount.run(owner),
     *trim(uid) {
       for (;;) {
