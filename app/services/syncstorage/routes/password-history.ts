@@ -9,6 +9,7 @@ import { consumeBodyText } from '../requests/body.ts';
 import { parseQuery, type RouteOptions, type UserRoutes } from './routes.ts';
 
 const OFFSET = /^(\d{1,15})-(\d{1,15})$/;
+/** Parsing a full-size body of nested arrays would block the event loop, and take about 100 MB. */
 const SWITCH_CHARACTERS_MAX = 1000;
 const switchSchema = z.strictObject({ isEnabled: z.boolean() });
 /** What the page needs in order to decrypt versions, compare them with the saved passwords, and upload them again. */
