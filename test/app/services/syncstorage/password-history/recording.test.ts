@@ -87,14 +87,19 @@ test('a user sees only their own versions and keys', async () => {
 test('the pages of 2,000 versions list each once, newest first, with the keys on the first', async () => {
   const payloads = Array.from({ length: 2000 }, (_, index) => `password ${index}`);
   await ana.saveKeys('old keys');
-  for (let start = 0; start < payloads.length; start += 100)
-    await post(payloads.slice(start, start + 100).map((payload) => ({ id: payload.slice(9), payload })));
-  await ana.device('DELETE', '/storage');
-  await ana.save('later', 'newest', 'new');
-  const first = await ana.list();
-  expect([first.versions.length, first.versions[0]?.payload, first.keys]).toEqual([500, 'newest', ['old keys']]);
-  expect((await ana.list(first.nextOffset)).keys).toEqual([]);
-  expect((await ana.payloads()).toSorted()).toEqual(['newest', ...payloads].toSorted());
+  // Each page ends among versions that share their time.
+  for (let start = 0; start < payloads.length; start += 80) {
+    const records = payloads.slice(start, start + 80).map((payload) => ({ id: payload.slice(9), payload }));
+    await post(records);
+    await post(records.map(({ id }) => ({ id, payload: 'new' })));
+  }
+  await ana.saveKeys('new keys');
+  const pages = [await ana.list()];
+  await ana.save('later', 'added between two pages', 'new');
+  while (pages.length < 4) pages.push(await ana.list(pages.at(-1)?.nextOffset));
+  expect(pages.flatMap(({ versions }) => versions.map(({ payload }) => payload))).toEqual(payloads.toReversed());
+  expect(pages.map(({ keys }) => keys)).toEqual([['old keys'], [], [], []]);
+  expect(pages.at(-1)?.nextOffset).toBeUndefined();
 });
 
 test('a page ends after a MiB', async () => {
