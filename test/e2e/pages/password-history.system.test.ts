@@ -264,7 +264,7 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     const { page, open } = await newUser([login('bank')]);
     await open();
     await page.route(UPLOAD_URL, refuseAsBusy);
-    expect(await press(page, 'Restore')).toMatch('Try again in a few minutes.');
+    expect(await press(page, 'Restore')).toMatch('in a few minutes. If this continues, tell the operator');
   });
 
   test('can erase the history while the logins are unavailable', async () => {

@@ -37,7 +37,8 @@ const ENGLISH = {
   interrupted: 'Some logins may be restored already. Restoring them again does no harm.',
   listOutdated: 'The list could not be refreshed.',
   overQuota: 'Your Sync storage is full. Ask the operator of this server for more space.',
-  unavailable: 'The server is busy, or a device is uploading its data for the first time. Try again in a few minutes.',
+  unavailable:
+    'The server is busy, or a device is uploading its data for the first time. Try again in a few minutes. If this continues, tell the operator of this server.',
   loading: 'Loading your history…',
   decrypting: 'Decrypting…',
   restoring: 'Restoring…',
@@ -79,7 +80,7 @@ const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
   listOutdated: 'A lista não pôde ser atualizada.',
   overQuota: 'Seu armazenamento do Sync está cheio. Peça mais espaço ao operador deste servidor.',
   unavailable:
-    'O servidor está ocupado, ou um dispositivo está enviando os dados pela primeira vez. Tente de novo em alguns minutos.',
+    'O servidor está ocupado, ou um dispositivo está enviando os dados pela primeira vez. Tente de novo em alguns minutos. Se isso continuar, avise o operador deste servidor.',
   loading: 'Carregando seu histórico…',
   decrypting: 'Descriptografando…',
   restoring: 'Restaurando…',
