@@ -111,6 +111,9 @@ export interface Page {
   readonly isFollowed?: boolean | undefined;
 }
 
+/** What an upload of the password history page replaces. Only the page can tell, because tombstones are encrypted. */
+export type Replaced = 'logins' | 'tombstones';
+
 export interface Upload {
   readonly changes: readonly RecordChange[];
   /** The batch id. Undefined if the upload starts a batch or is not batched. */
@@ -120,6 +123,11 @@ export interface Upload {
   /** The record that `check` applies to. @default - the collection */
   readonly recordId?: string;
   readonly check: Precondition;
+  /**
+   * Set if the password history page restores logins. `check` then covers `meta` and `crypto` too. Outside a batch, the
+   * records lose their ttl, and replaced tombstones leave no version.
+   */
+  readonly restoresOver?: Replaced | undefined;
 }
 
 export interface UploadResult {

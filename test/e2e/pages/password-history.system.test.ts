@@ -13,7 +13,7 @@ import { newAddress, PASSWORD } from './opened-pages.ts';
 
 jest.setTimeout(240_000);
 
-const UPLOAD_URL = '**/storage/passwords';
+const UPLOAD_URL = /\/storage\/passwords\?replaces=/;
 const PARAMETERS = ['--password-history', '30'];
 
 function login(id: string, fields: object = {}): Cleartext {
@@ -229,6 +229,44 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     for (const checkbox of await page.getByRole('checkbox').all()) await checkbox.check();
     expect(await press(page, 'Restore selected (2)')).toMatch('2 logins are restored.');
     expect(await device.logins()).toEqual([login('first'), login('second')]);
+  });
+
+  test('encrypts with the keys of a fresh start that ends just before its upload', async () => {
+    const { device, page, open } = await newUser([login('bank')]);
+    await open();
+    const startAfresh = async () => {
+      await device.wipe();
+      await device.putMeta(['passwords', 'history']);
+      await device.putKeys();
+    };
+    await watchUploads(page, (count) => (count === 1 ? startAfresh() : undefined));
+    expect(await press(page, 'Restore')).toMatch('1 login is restored.');
+    expect(await device.logins()).toEqual([login('bank')]);
+  });
+
+  test('reads the logins again if their keys change during the download', async () => {
+    const { device, page, open } = await newUser([login('bank')]);
+    await open();
+    const replaceKeys = async (route: Route) => {
+      await device.putKeys();
+      await device.remove([login('bank')]);
+      await route.continue();
+    };
+    await page.route('**/storage/passwords?full=1', replaceKeys, { times: 1 });
+    expect(await press(page, 'Restore')).toMatch('1 login is restored.');
+    expect(await device.logins()).toEqual([login('bank')]);
+  });
+
+  test('adds a version for a reverted login, but none for the tombstone of a deleted one', async () => {
+    const { device, page, open } = await newUser([login('deleted')]);
+    await device.upload([login('changed')]);
+    await device.upload([login('changed', { password: 'overwritten' })]);
+    await open();
+    for (const checkbox of await page.getByRole('checkbox').all()) await checkbox.check();
+    const listing = page.waitForResponse('**/password-history');
+    expect(await press(page, 'Restore selected (2)')).toMatch('2 logins are restored.');
+    const { versions } = await (await listing).json();
+    expect(versions).toMatchObject([{ id: 'changed' }, { id: 'changed' }, { id: 'deleted' }]);
   });
 
   test('refuses to restore while passwords are not synced', async () => {

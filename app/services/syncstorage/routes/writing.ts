@@ -4,7 +4,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { badRequest, NoSuchRecord } from '../errors.ts';
 import { withLease } from '../lease/operations.ts';
 import { LIMITS } from '../limits.ts';
-import type { Precondition, Task, Upload } from '../ports.ts';
+import type { Precondition, Replaced, Task, Upload } from '../ports.ts';
 import { consumeBodyText } from '../requests/body.ts';
 import { checkConditions, namesStoredVersion } from '../requests/conditions.ts';
 import { readContentType, readOneRecord, readUpload } from '../requests/records.ts';
@@ -50,11 +50,13 @@ export function writingRoutes({ store, report }: RouteOptions): UserRoutes {
       const target = targetOf(request, user);
       checkSizeHeaders(request);
       const type = readContentType(request.headers['content-type'], { isList: true });
-      const batchParams = parseBatchParams(parseQuery(request));
+      const query = parseQuery(request);
+      const batchParams = parseBatchParams(query);
+      const restoresOver = request.user?.isPasswordHistorySignIn ? parseReplaced(query) : undefined;
       const { accepted, failed } = readUpload(consumeBodyText(request.body), { type, collection: target.collection });
       // Yield to other users, because parsing the largest upload takes as long as storing it.
       yield;
-      const upload = { changes: accepted, check: preconditionOf(request), ...batchParams };
+      const upload = { changes: accepted, check: preconditionOf(request), restoresOver, ...batchParams };
       const { modified, batch } = yield* leased.upload(target, upload);
       const [firstFailure] = failed.values();
       if (firstFailure !== undefined)
@@ -112,6 +114,12 @@ function parseBatchParams(query: URLSearchParams): Pick<Upload, 'batch' | 'isLas
   if (batch === null) return { batch: undefined, isLast: true };
   const startsBatch = batch === '' || batch.toLowerCase() === 'true';
   return { batch: startsBatch ? undefined : batch, isLast: commit !== null };
+}
+
+function parseReplaced(query: URLSearchParams): Replaced {
+  const replaces = query.get('replaces') ?? 'logins';
+  if (replaces === 'logins' || replaces === 'tombstones') return replaces;
+  throw badRequest(`replaces: got "${replaces.slice(0, 100)}", allowed: logins, tombstones`);
 }
 
 function checkSizeHeaders({ headers }: FastifyRequest): void {

@@ -285,7 +285,7 @@ function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller
       // Likewise, the password history can exceed its limits only by what the last writes have replaced.
       if (hasHistory(target.collection)) yield* history.trim(target.uid);
       recheckRevocation(target);
-      const { changes, batch, isLast } = upload;
+      const { changes, batch, isLast, restoresOver } = upload;
       if (!isLast) {
         const id = batch ?? batches.start(target);
         yield* batches.add(id, changes);
@@ -293,7 +293,8 @@ function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller
         return { modified: reader.collectionModified(target), batch: id };
       }
       if (batch !== undefined) yield* batches.add(batch, changes);
-      const modified = batch === undefined ? writer.write(target, changes) : yield* commitBatch(target, batch);
+      const modified =
+        batch === undefined ? writer.write(target, changes, restoresOver) : yield* commitBatch(target, batch);
       yield* flushAndApply(target);
       return { modified };
     },
@@ -331,6 +332,15 @@ function recordModified(reader: StorageReader, target: Target, id: string): numb
 }
 
 /**
+ * Returns when the logins, their keys or the list of engines last changed. A wiped collection has no timestamp, so the
+ * user's stands in for it. Otherwise a restore could upload logins under keys that devices no longer have.
+ */
+function modifiedForRestore(reader: StorageReader, uid: number): number {
+  const modifiedOf = (collection: string) => reader.collectionModified({ uid, collection }) || reader.userModified(uid);
+  return Math.max(...['meta', 'crypto', 'passwords'].map(modifiedOf));
+}
+
+/**
  * Checks an upload against revocations, its precondition, the limits and the quota.
  * @returns the bytes that the upload adds on disk
  * @throws StorageRefused
@@ -338,14 +348,15 @@ function recordModified(reader: StorageReader, target: Target, id: string): numb
 function validateUpload(deps: Dependencies, target: Target, upload: Upload): number {
   const { reader, batches, revoked, quotaBytes } = deps;
   const { uid } = target;
-  const { changes, recordId } = upload;
+  const { changes, recordId, restoresOver } = upload;
   const modified = reader.collectionModified(target);
+  const checkedModified = restoresOver === undefined ? modified : modifiedForRestore(reader, uid);
   const batch = upload.batch === undefined ? undefined : batches.sizeOf(upload.batch, target);
   const added = sizeOfChanges(changes);
   checkUpload(upload, {
     // A uid is revoked when its account is deleted or its user gets a new uid. That stops uploads, but not reads.
     isUidRevoked: areUploadsRevoked(target, revoked.revokedAt(uid)),
-    lastModified: recordId === undefined ? modified : recordModified(reader, target, recordId),
+    lastModified: recordId === undefined ? checkedModified : recordModified(reader, target, recordId),
     batch,
     added,
     isNewCollection: modified === 0,

@@ -61,7 +61,7 @@ export function withTimestampCache({ reader, writer }: Access): Access {
       collectionModified,
     },
     writer: {
-      write: (target, changes) => noteWrite(target, writer.write(target, changes)),
+      write: (target, changes, restoresOver) => noteWrite(target, writer.write(target, changes, restoresOver)),
       commitBatch: (target, batch) => noteWrite(target, writer.commitBatch(target, batch)),
       deleteRecords: (target, ids) => noteWrite(target, writer.deleteRecords(target, ids)),
       deleteCollections: (uid, collection) => {

@@ -1,7 +1,7 @@
 /** Write operations of the storage service. Each is atomic and gets a timestamp that strictly increases per user. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import type { RecordChange, UserCollection } from '../ports.ts';
+import type { RecordChange, Replaced, UserCollection } from '../ports.ts';
 import { createBatches, prepareBatchUpsert } from './batches.ts';
 import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
@@ -14,8 +14,8 @@ import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
  * such a batch too. After a write, run `applyCommittedBatch` before accessing the user's records again.
  */
 export interface StorageWriter {
-  /** Inserts or updates records. */
-  write(target: UserCollection, changes: readonly RecordChange[]): number;
+  /** Inserts or updates records. See `Upload` for `restoresOver`. */
+  write(target: UserCollection, changes: readonly RecordChange[], restoresOver?: Replaced): number;
   /** Marks an open batch as committed. */
   commitBatch(target: UserCollection, batch: string): number;
   /** Deletes records but keeps their collection. Unknown ids are ignored. */
@@ -68,6 +68,10 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
     `UPDATE batches SET state = 'discarded', startedAt = 0
      WHERE uid = ?1 AND (?2 IS NULL OR (state = 'committed' AND collection = ?2))`,
   );
+  // A tombstone is marked as expired. The upsert then keeps none of its fields, and the password history ignores it.
+  const prepareForRestore = database.prepare(
+    "UPDATE records SET expires = iif(?3 = 'tombstones' OR expires <= ?4, 0, NULL) WHERE collection = ?1 AND id = ?2",
+  );
   const applyChange = prepareRecordChange(database);
   const batches = createBatches(database, now);
   const fillBatch = prepareBatchUpsert(database);
@@ -109,7 +113,7 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
     const affectedBytes = Number(sumPayloadBytes.get(collection.id, ids)?.['bytes']);
     return affectedBytes > STEP_BYTES;
   };
-  const writeChanges = (target: UserCollection, changes: readonly RecordChange[]) => {
+  const writeChanges = (target: UserCollection, changes: readonly RecordChange[], restoresOver?: Replaced) => {
     const times = allocateTimestamp(target.uid);
     const collection = touchCollection(target, times.modified);
     if (needsSeveralSteps(collection, changes)) {
@@ -117,13 +121,17 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
       fillBatch(batch, changes);
       markBatchCommitted(target.uid, batch, times);
     } else {
-      for (const change of changes) applyChange(collection, change, times);
+      for (const change of changes) {
+        if (restoresOver !== undefined) prepareForRestore.run(collection.id, change.id, restoresOver, times.wallClock);
+        applyChange(collection, change, times);
+      }
     }
     return times.modified;
   };
 
   return {
-    write: (target, changes) => inTransaction(database, () => writeChanges(target, changes)),
+    write: (target, changes, restoresOver) =>
+      inTransaction(database, () => writeChanges(target, changes, restoresOver)),
     commitBatch: (target, batch) =>
       inTransaction(database, () => {
         const times = allocateTimestamp(target.uid);

@@ -2,6 +2,7 @@
 
 import { PASSWORD_HISTORY_PATH, type PasswordHistoryPage } from '../../../../../domain/password-history/api.ts';
 import {
+  asLogin,
   type LiveRecords,
   type Login,
   parsePasswordRecord,
@@ -16,11 +17,11 @@ import {
   type UploadLimits,
 } from '../../../../../domain/password-history/restore.ts';
 import { decryptRecord, encryptRecord, type KeyBundle, readPasswordKeys } from './encryption.ts';
-import { type CallStorage, hasStatus, UploadPostponed } from './storage.ts';
+import { type CallStorage, hasStatus } from './storage.ts';
 
 /** Records that are decrypted between two reports of progress. */
 const DECRYPTION_STEP = 200;
-/** For one upload. A device's sync causes one or two conflicts, so more mean that it keeps uploading. */
+/** For one upload or download. A device's sync causes one or two conflicts, so more mean that it keeps uploading. */
 const ATTEMPTS_MAX = 5;
 
 export type OnProgress = (done: number, total: number) => void;
@@ -50,6 +51,8 @@ type CollectionTimes = Readonly<Partial<Record<'meta' | 'crypto' | 'passwords', 
 
 interface LiveState {
   readonly times: CollectionTimes;
+  /** The timestamp of the whole storage, from a moment at which `times` were current. */
+  readonly lastModified: number;
   /** ms since the epoch, by the server's clock */
   readonly now: number;
   readonly keys: readonly KeyBundle[];
@@ -114,26 +117,31 @@ export async function restoreVersions(
       live = result.live;
       failures = 0;
     } catch (error) {
+      if (!hasStatus(error, 412)) throw error;
       failures += 1;
-      const mayRetry = hasStatus(error, 412) || (error instanceof UploadPostponed && failures < ATTEMPTS_MAX);
-      if (!mayRetry) throw error;
     }
   }
 }
 
-/** Uploads as many logins as fit into one request. @throws StorageError 412 if `live` is outdated */
+/**
+ * Uploads as many logins as fit into one request. Deleted ones have their own requests, so that their tombstones do not
+ * become versions and evict those that are not restored yet.
+ * @throws StorageError 412 if the logins, the keys or the list of engines are newer than `live`, or were wiped
+ */
 async function uploadSome(
   call: CallStorage,
-  logins: readonly Login[],
+  uploads: readonly Login[],
   { live, key, limits }: { live: LiveState; key: KeyBundle; limits: UploadLimits },
 ) {
+  const deleted = uploads.filter(({ id }) => asLogin(live.records.get(id)) === undefined);
+  const [logins, replaces] = deleted.length > 0 ? [deleted, 'tombstones'] : [uploads, 'logins'];
   const encrypt = async (login: Login) => ({ id: login.id, payload: await encryptRecord(login, key) });
   const body = firstUpload(await Promise.all(logins.slice(0, limits.max_post_records).map(encrypt)), limits);
   const tried = logins.slice(0, Math.max(1, body.length));
   const triedIds = new Set(tried.map(({ id }) => id));
   if (body.length === 0) return { live, triedIds, refusedCount: 1 };
-  const request = { method: 'POST', body, unmodifiedSince: live.times.passwords ?? 0 } as const;
-  const response = await call<{ success: readonly string[] }>('/storage/passwords', request);
+  const request = { method: 'POST', body, unmodifiedSince: live.lastModified } as const;
+  const response = await call<{ success: readonly string[] }>(`/storage/passwords?replaces=${replaces}`, request);
   const stored = tried.filter(({ id }) => response.body.success.includes(id));
   const records = new Map(live.records);
   for (const login of stored) records.set(login.id, login);
@@ -142,19 +150,27 @@ async function uploadSome(
 }
 
 /**
- * The timestamps are read first, so an upload that names them fails if anything after them was newer. That condition
- * covers neither the keys nor the list of engines, so their timestamps are compared here.
+ * Downloads until the timestamps before and after are equal, so that the keys and the logins belong together. The last
+ * attempt may be outdated, and an upload that relies on it then gets 412.
  * @param known is reused if the storage has not changed
  */
-async function readLive({ call, syncKey }: EncryptedStorage, known?: LiveState): Promise<LiveState> {
-  const { body: times, now } = await call<CollectionTimes>('/info/collections');
+async function readLive(storage: EncryptedStorage, known?: LiveState): Promise<LiveState> {
   const names = ['meta', 'crypto', 'passwords'] as const;
-  if (known !== undefined && names.every((name) => known.times[name] === times[name])) return { ...known, now };
+  for (let live = known, attempt = 1; ; attempt += 1) {
+    const { body: times, lastModified, now } = await storage.call<CollectionTimes>('/info/collections');
+    const knownTimes = live?.times;
+    if (live && names.every((name) => knownTimes?.[name] === times[name])) return { ...live, lastModified, now };
+    live = { times, lastModified, now, ...(await downloadLive(storage)) };
+    if (attempt === ATTEMPTS_MAX) return live;
+  }
+}
+
+async function downloadLive({ call, syncKey }: EncryptedStorage) {
   const metaGlobal = await readPayload(call, '/storage/meta/global');
   const keys = await readPasswordKeys(await readPayload(call, '/storage/crypto/keys'), syncKey);
   const { body } = await call<readonly EncryptedRecord[]>('/storage/passwords?full=1');
   const records = new Map((await decryptAll(body, keys)).map(({ id, record }) => [id, record]));
-  return { times, now, keys, uploadKey: syncsPasswords(metaGlobal) ? keys[0] : undefined, records };
+  return { keys, uploadKey: syncsPasswords(metaGlobal) ? keys[0] : undefined, records };
 }
 
 /** @returns an empty string if the record is missing */

@@ -27,12 +27,6 @@ export class StorageError extends Error {
   }
 }
 
-/**
- * An upload got 503, and its wait is over. The caller must plan it again: a device may have started afresh meanwhile,
- * with new keys and an empty collection, which passes the upload's condition.
- */
-export class UploadPostponed extends StorageError {}
-
 export function hasStatus(error: unknown, status: number): boolean {
   return error instanceof StorageError && error.status === status;
 }
@@ -83,7 +77,6 @@ export function connectStorage(options: StorageOptions): CallStorage {
         setTimeout(resolve, 1000 * seconds);
         signal.addEventListener('abort', () => resolve());
       });
-      if (request.method === 'POST') throw new UploadPostponed(status, text);
     }
   };
 }
