@@ -93,7 +93,7 @@ export function isOtherServersRecords(copy: string, folder: string): boolean {
 }
 
 /** Ignores the write-ahead log. A missing or damaged database has no rows, because it must not prevent a restore. */
-function readColumn(file: string, query: string): readonly string[] {
+export function readColumn(file: string, query: string): readonly string[] {
   try {
     using database = new DatabaseSync(immutableUri(file), { readOnly: true });
     const rows = database.prepare(query).all();

@@ -28,6 +28,7 @@ import { immutableUri } from './databases.ts';
 import { withCleanup } from './files.ts';
 import { copyDatabase, type DatabaseSummary, hasLog, inspectDatabase, isOtherServersRecords } from './inspecting.ts';
 import { readFolderKeyring } from './keyrings.ts';
+import { erasePasswordHistory } from './password-history.ts';
 import { describeReplaced } from './restore-report.ts';
 import { checkSpaceForMounted, withLockedFolder } from './restoring.ts';
 import { KEYRING } from './secrets.ts';
@@ -56,7 +57,7 @@ interface Outcome {
   readonly setAside: string | null;
   /** The folder that holds the replaced files. */
   readonly replaced: string | null;
-  readonly logWarning?: string | undefined;
+  readonly warning?: string | undefined;
 }
 
 export function isDatabaseCopy(path: string): boolean {
@@ -88,7 +89,7 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
     return withCleanup(() => discardStaging(folder), decide);
   }).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
   const { refusal } = adviseOnCopies(folder);
-  const warnings = [result.logWarning, refusal].filter((warning) => warning !== undefined);
+  const warnings = [result.warning, refusal].filter((warning) => warning !== undefined);
   const { name, copy, present, setAside, replaced } = result;
   if (options.json)
     output.log(JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings }));
@@ -119,10 +120,10 @@ async function setCopyAside({ folder, name, copy, reported }: Choice, confirm: C
   const target = setAsidePath(reported);
   if (existsSync(target)) throw new Error(`${target} exists and will not be overwritten: move it to another folder`);
   await confirm('Set the copy aside, and keep the present database?');
-  const logWarning = reported.state === 'pending' ? await keepUntouchedCopy(folder, name) : undefined;
+  const warning = reported.state === 'pending' ? await keepUntouchedCopy(folder, name) : undefined;
   renameSync(reported.path, target);
   flushToDiskSync(dirname(target));
-  return { setAside: target, replaced: null, logWarning };
+  return { setAside: target, replaced: null, warning };
 }
 
 /**
@@ -168,6 +169,8 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
     name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : findRecordsObstacle(folder, staged);
   if (obstacle !== undefined) throw refusal(obstacle);
   await confirm('Move the present database aside, and install the copy?');
+  // No server has accepted a write since a pending copy was saved, so its history has every erasure.
+  const isHistoryErased = reported?.state !== 'pending' && erasePasswordHistory(staged, join(folder, name));
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
@@ -175,7 +178,8 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
     rmSync(reported.path);
     flushToDiskSync(dirname(reported.path));
   }
-  return { setAside: null, replaced };
+  const warning = 'Its password history was erased, because it could bring back versions that users have erased since.';
+  return { setAside: null, replaced, warning: isHistoryErased ? warning : undefined };
 }
 
 /** @returns why the server could not use these accounts in this folder */
@@ -211,7 +215,9 @@ function formatOutcome({ name, copy, present, setAside, replaced }: Choice & Out
     const undo = copy.problem === null ? ', which `picl-idp restore` still accepts' : '';
     return [`${present.file} was left as it is. The copy is now ${setAside}${undo}.`];
   }
-  const lines = [`${present.file} is now the copy, unchanged: no session was revoked.`];
+  const lines = [
+    `${present.file} is now the copy, with its accounts or Sync records unchanged: no session was revoked.`,
+  ];
   if (replaced === null) return lines;
   lines.push(describeReplaced(replaced));
   if ((present.lastWriteAt ?? '') > (copy.lastWriteAt ?? ''))

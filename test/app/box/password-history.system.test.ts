@@ -1,5 +1,6 @@
 /** Tests on a real box which events of an account and commands of the operator erase the password history. */
 
+import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { purge } from '../../../app/cli/assignments/purge.ts';
@@ -128,6 +129,30 @@ test('a backup and a new URL keep it, and a restore erases it but keeps a later 
   expect(restored).toMatchObject({ isEnabled: true, versions: [] });
   expect(restored.since).toBeGreaterThan(startedAt);
   expect(await (await signInBoth(box, jon.credentials)).list()).toMatchObject({ isEnabled: false, versions: [] });
+});
+
+test('a rescued copy keeps it, but one that was set aside erases it and keeps a later off switch', async () => {
+  const kim = await createUserWithVersion(box, 'kim');
+  // An older copy does not know the URLs that the storage service has had since.
+  const samePort = ['--storage-port', new URL(box.storageUrl).port];
+  const copyAs = (state: string) => {
+    const copy = join(dataFolder, `records.sqlite.${state}-2027-01-02T15-04-05-678Z`);
+    copyFileSync(join(dataFolder, 'records.sqlite'), copy);
+    return copy;
+  };
+  await box.stop({ keepData: true });
+  const setAside = copyAs('set-aside');
+  await operate('restore', copyAs('rescued'));
+  await start(...samePort);
+  const signedIn = await signInBoth(box, kim.credentials);
+  expect(await signedIn.payloads()).toEqual(['old of kim']);
+
+  await signedIn.page('PUT', HISTORY, { body: { isEnabled: false } });
+  await box.stop({ keepData: true });
+  expect(await operate('restore', setAside)).toContain('Its password history was erased');
+  expect(queryRecords(dataFolder, 'SELECT payload FROM passwordVersions')).toEqual([]);
+  await start(...samePort);
+  expect(await (await signInBoth(box, kim.credentials)).list()).toMatchObject({ isEnabled: false, versions: [] });
 });
 
 test('a box without the built-in storage service refuses the option', async () => {
