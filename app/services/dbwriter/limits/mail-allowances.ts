@@ -18,7 +18,9 @@ import type { Counters } from './counters.ts';
 /** How long a slot is held. This is much longer than a send can take, so a slot cannot expire mid-send. */
 const SLOT_HOLD_MS = 15 * 60_000;
 
-export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
+export interface LimitedMail extends Pick<Mail, 'to'> {
+  /** The kind under which the email is queued. */
+  readonly kind: string;
   readonly generation: number;
 }
 

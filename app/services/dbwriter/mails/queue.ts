@@ -30,14 +30,24 @@ import { mergePairings, queueKindOf } from './pairing-notices.ts';
  * The maximum number of queued emails. This is far more than users would request during a one-day mail server outage.
  */
 const MAX_QUEUE_SIZE = 10_000;
+/** A merged pairing notice takes the place of a waiting one, so dropping it would only lose both. */
+const MAX_QUEUE_SIZE_FOR_MERGED = 2 * MAX_QUEUE_SIZE;
 const ID_BYTES = 16;
+/** Makes a kind unique within its 24 characters. */
+const KIND_SUFFIX_BYTES = 8;
 /** After this long, a slow send stops blocking later emails to the same recipient. */
 const ORDERING_TIMEOUT_MS = 2000;
 /** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
 const STOP_TIMEOUT_MS = 5000;
 
 /** Emails that an attacker can repeat. Each needs an allowance: a slot in the recipient's rate limit. */
-const RATE_LIMITED_KINDS: readonly string[] = ['verify-email', 'reset-password', 'unlock-account', 'new-sign-in'];
+const RATE_LIMITED_KINDS: readonly string[] = [
+  'verify-email',
+  'reset-password',
+  'unlock-account',
+  'new-sign-in',
+  PAIRING_MAIL_KIND,
+];
 
 /** The queue is full. */
 export class MailUnavailable extends Error {
@@ -98,6 +108,13 @@ interface Attempt {
   readonly isKept: boolean;
 }
 
+interface Placement {
+  /** The email replaces the account's waiting one of this kind. @default - its own kind */
+  readonly kind?: string;
+  /** @default MAX_QUEUE_SIZE */
+  readonly waitingMax?: number;
+}
+
 export function createMailQueue(options: MailQueueOptions): MailQueue {
   const { store, mailer, keyring, limits, now, random, log } = options;
   /** In-flight sends by email id. */
@@ -149,8 +166,9 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
    * the store is unavailable, because a flood of email requests may be what overloaded the store.
    */
   const acquireAllowance = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
-    if (!RATE_LIMITED_KINDS.includes(queueKindOf(mail))) return { release: async () => undefined };
-    return limits.takeMailAllowance({ to: mail.to, kind: mail.kind, generation }).catch((error: unknown) => {
+    const kind = queueKindOf(mail);
+    if (!RATE_LIMITED_KINDS.includes(kind)) return { release: async () => undefined };
+    return limits.takeMailAllowance({ to: mail.to, kind, generation }).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return undefined;
     });
@@ -196,17 +214,10 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     return allowance === undefined ? 'held' : attempt(queued, mail, { allowance, isKept: true });
   };
 
-  /** Resolves to undefined if there is none. A failure must not keep the new notice from being sent. */
-  const readWaitingPairings = (uid: Hex): Promise<Mail | undefined> =>
-    store
-      .waitingPairingMail(uid)
-      .then((queued) => queued && decrypt(queued).mail)
-      .catch((error: unknown) => void log.warn({ err: error, uid }, 'failed to read a waiting pairing notice'));
-
   /** @returns whether the email is stored */
-  const enqueue = async (queued: QueuedMail, mail: Mail): Promise<boolean> => {
+  const enqueue = async (queued: QueuedMail, mail: Mail, waitingMax: number): Promise<boolean> => {
     try {
-      const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
+      const dropped = await store.addMail(queued, { waitingMax });
       if (dropped !== undefined)
         log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
       return dropped?.id !== queued.id;
@@ -218,7 +229,12 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     }
   };
 
-  const post: PostMail = async (mail, { account: { uid, generation }, goodUntil }) => {
+  const post = async (mail: Mail, owner: MailOwner, placement: Placement = {}): Promise<void> => {
+    const {
+      account: { uid, generation },
+      goodUntil,
+    } = owner;
+    const { kind = queueKindOf(mail), waitingMax = MAX_QUEUE_SIZE } = placement;
     const queuedAt = now();
     const id = random(ID_BYTES).toString('hex');
     const content: MailPayload = {
@@ -232,19 +248,32 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       random,
       context: encryptionContext(id),
     });
-    const queued = { id, uid, kind: queueKindOf(mail), sealed, takenAt: queuedAt };
-    const isStored = await enqueue(queued, mail);
+    const queued = { id, uid, kind, sealed, takenAt: queuedAt };
+    const isStored = await enqueue(queued, mail, waitingMax);
     const allowance = await acquireAllowance(mail, generation);
     // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
     if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept: isStored });
     else if (!isStored) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
   };
 
+  const postPairing: PostMail = async (mail, owner) => {
+    const { uid } = owner.account;
+    let waiting: Mail | undefined;
+    try {
+      const queued = await store.waitingPairingMail(uid);
+      waiting = queued && decrypt(queued).mail;
+    } catch (error) {
+      log.warn({ err: error, uid }, 'failed to read a waiting pairing notice: the new one is queued beside it');
+      return post(mail, owner, { kind: `${PAIRING_MAIL_KIND}-${random(KIND_SUFFIX_BYTES).toString('hex')}` });
+    }
+    if (waiting === undefined) return post(mail, owner);
+    return post(mergePairings(waiting, mail), owner, { waitingMax: MAX_QUEUE_SIZE_FOR_MERGED });
+  };
+
   return {
     post: (mail, owner) => {
       if (queueKindOf(mail) !== PAIRING_MAIL_KIND) return post(mail, owner);
-      const { uid } = owner.account;
-      return runSerially(uid, async () => post(mergePairings(await readWaitingPairings(uid), mail), owner));
+      return runSerially(owner.account.uid, () => postPairing(mail, owner));
     },
 
     tryAgain: async (queued) => {

@@ -4,9 +4,11 @@ import { hash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { ANDROID_ID, SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { mailText } from '../../../../app/mail/texts.ts';
+import type { AccountStore } from '../../../../app/storage/ports.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { AUTHORIZATION_REQUEST, redemption, SYNC, signedBy } from '../../../support/oauth-client.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
+import { openEmbeddedBacking } from '../../../support/store-fixture.ts';
 import { until } from '../../../support/until.ts';
 
 const MINUTE_MS = 60_000;
@@ -160,8 +162,16 @@ describe('a pairing session', () => {
 describe("a pairing's notice", () => {
   let service: AccountsService;
   let user: User;
+  let store: AccountStore;
+  /** Replaces methods of the store for the service. */
+  let overrides: Partial<AccountStore>;
   beforeEach(async () => {
-    service = await startAccountsService({ limits: true, exempt: ['127.0.0.1'] });
+    const embedded = await openEmbeddedBacking();
+    store = embedded.store;
+    overrides = {};
+    const get = (_: AccountStore, name: keyof AccountStore) => overrides[name] ?? store[name];
+    const backing = { ...embedded, store: new Proxy(store, { get }) };
+    service = await startAccountsService({ limits: true, exempt: ['127.0.0.1'], backing });
     user = await plainUser(service);
   });
   afterEach(() => service.close());
@@ -169,20 +179,74 @@ describe("a pairing's notice", () => {
   const waiting = () => service.fixture.store.waitingPairingMail(user.account.uid);
   const notices = () => service.fixture.mails.filter((mail) => 'pairings' in mail).map((mail) => mailText(mail, 'en'));
 
+  const phonesIn = ({ body }: { body: string }) =>
+    [...body.matchAll(/192\.0\.2\.(\d+)/g)].map(([, phone]) => Number(phone));
+  const pairAndSend = async (phone: number) => {
+    await pair(phone);
+    await until('an empty queue', async () => (await waiting()) === undefined);
+  };
+  const retryAll = async (queuedAt: number) => {
+    const { queue } = service.fixture;
+    const mails = await store.waitingMails(Math.floor(queuedAt / MINUTE_MS), { after: '', limit: 10 });
+    for (const mail of mails) await queue.tryAgain(mail);
+  };
+
   test('says that it was a pairing, and is not held back by the limit on sign-in notices', async () => {
-    for (const phone of [1, 2, 3, 4, 5]) {
-      await pair(phone);
-      await until('an empty queue', async () => (await waiting()) === undefined);
-    }
-    expect(notices()).toHaveLength(5);
+    const { queue, mails } = service.fixture;
+    const signIn = { kind: 'new-sign-in', to: user.email, context: {} } as const;
+    for (let count = 0; count < 5; count += 1)
+      await queue.post(signIn, { account: { ...user.account, generation: 1 } });
+    await until('the sign-in notices', async () => mails.filter(({ kind }) => kind === 'new-sign-in').length === 3);
+    for (const phone of [3, 4, 5]) await pairAndSend(phone);
+    expect(notices()).toHaveLength(3);
     expect(notices().at(-1)).toMatchObject({
       subject: 'Firefox Account: A phone was paired by QR code',
       body: expect.stringMatching(/your account: Firefox, Android, 192\.0\.2\.5 \(2023-11-14 22:13 UTC\)\.$/),
     });
   });
 
+  test('waits after three in 15 minutes, and is then sent with the others that waited', async () => {
+    const queuedAt = user.clock.now;
+    for (const phone of [1, 2, 3]) await pairAndSend(phone);
+    for (const phone of [4, 5]) await pair(phone);
+    await retryAll(queuedAt);
+    expect(notices().map(phonesIn)).toEqual([[1], [2], [3]]);
+    user.clock.now += 20 * MINUTE_MS;
+    await retryAll(queuedAt);
+    expect(notices().map(phonesIn)).toEqual([[1], [2], [3], [4, 5]]);
+  });
+
+  test('does not replace a waiting one that cannot be read', async () => {
+    const { transport } = service.fixture;
+    transport.gone = true;
+    await pair(1);
+    overrides.waitingPairingMail = () => Promise.reject(new Error('the read failed'));
+    await pair(2);
+    transport.gone = false;
+    await until('the retries', async () => {
+      await retryAll(user.clock.now);
+      return notices().length === 2;
+    });
+    expect(notices().flatMap(phonesIn).sort()).toEqual([1, 2]);
+  });
+
+  test('stays queued if it replaces a waiting one in a queue that is over its limit', async () => {
+    const { transport } = service.fixture;
+    transport.gone = true;
+    await pair(1);
+    // Leaves no room, as if 10,000 other emails were waiting.
+    overrides.addMail = (mail, { waitingMax }) => store.addMail(mail, { waitingMax: waitingMax - 10_000 });
+    await pair(2);
+    transport.gone = false;
+    await until('the retry', async () => {
+      await retryAll(user.clock.now);
+      return notices().length > 0;
+    });
+    expect(notices().map(phonesIn)).toEqual([[1, 2]]);
+  });
+
   test('names the first ten phones of a mail outage, counts the others, and survives a later sign-in notice', async () => {
-    const { transport, store, queue } = service.fixture;
+    const { transport, queue } = service.fixture;
     transport.gone = true;
     await pair(1);
     await Promise.all([2, 3, 4, 5, 6, 7, 8, 9, 10].map(pair));
