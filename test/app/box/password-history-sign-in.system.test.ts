@@ -36,7 +36,7 @@ test("gives the page the devices' storage and key, and leaves no attached client
   expect(await clients()).toHaveLength(length);
 });
 
-test('drops the claim on a box that only uses those accounts', async () => {
+test('gets no Sync token from a box that only uses those accounts', async () => {
   const urls = { accountsUrl: box.accountsUrl, tokensUrl: external.tokensUrl };
-  expect(hasClaim((await signInToPasswordHistory(urls, USER)).syncToken)).toBe(false);
+  await expect(signInToPasswordHistory(urls, USER)).rejects.toThrow('status 401');
 });

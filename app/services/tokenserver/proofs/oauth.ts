@@ -46,7 +46,7 @@ export function createOAuthAuthenticator(
   options: OAuthOptions,
 ): (token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity> {
   const { keys, issuer, acceptsOpaqueTokens = false, isOwnIssuer = false, usersHost, now } = options;
-  const checkPasswordHistory = isOwnIssuer ? createPasswordHistoryCheck(now) : () => undefined;
+  const checkPasswordHistory = isOwnIssuer ? createPasswordHistoryCheck(now) : rejectPasswordHistoryToken;
   const callOAuthServer = createRemoteVerifier(options);
   const verifyRemotely = (token: string, keyId: KeyId | undefined): Promise<TokenGrant> => {
     rejectDeepJwt(token);
@@ -92,6 +92,12 @@ function createPasswordHistoryCheck(now: () => number): PasswordHistoryCheck {
     throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the password history session has expired' });
   };
 }
+
+/** Ignoring the claim would exchange a token of a few minutes for an ordinary Sync token. */
+const rejectPasswordHistoryToken: PasswordHistoryCheck = (claims) => {
+  if (claims['password_history_at'] === undefined) return undefined;
+  throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token is for the password history of another server' });
+};
 
 /** Returns the storage user that the scopes grant access to, or undefined without a Sync scope. */
 function userForScopes(scopes: readonly string[], firefoxUser: string): string | undefined {

@@ -119,10 +119,11 @@ describe('the claim', () => {
     ).rejects.toMatchObject({ errno: 163 });
   });
 
-  test('is dropped if the accounts service is external', async () => {
+  test('gets no Sync token if the accounts service is external', async () => {
     await tokens.close();
     tokens = await startTokens(false);
-    expect(await claimOf(await exchange(await accessTokenOf(await historyLogin())))).toBe(false);
+    expect((await syncDevice()).status).toBe(200);
+    expect((await exchange(await accessTokenOf(await historyLogin()))).status).toBe(401);
   });
 });
 
