@@ -1,9 +1,11 @@
-/** Expires credentials that last only minutes, in a way that setting the clock back does not undo. Uses no Node APIs. */
+/** Expires credentials that last only minutes, and keeps them expired if the clock is set back. Uses no Node APIs. */
 
 /** Instances keep their clocks much closer than this. */
 const CLOCK_SKEW_MS = 60_000;
 /** Beyond this, the oldest credential is forgotten, and only its period applies. */
 const CREDENTIALS_MAX = 5000;
+
+export const PASSWORD_HISTORY_SIGN_IN_MS = 600_000;
 
 /** Times are ms since the epoch. */
 export interface ValidityPeriod {
@@ -22,7 +24,8 @@ export type ExpiryCheck = (id: string, period: ValidityPeriod) => boolean;
 /**
  * The system clock alone would accept an expired credential again whenever it is set back into the period. This check
  * therefore also gives each credential a deadline on the monotonic clock. A restart loses those deadlines, so a
- * credential from before the start counts as expired.
+ * credential from before the start counts as expired. It cannot tell a credential that it has never seen from a new one
+ * with the same period: docs/design/short-lived-sessions.md lists the gaps.
  */
 export function createExpiryCheck(now: () => number, monotonicNow = () => performance.now()): ExpiryCheck {
   const deadlines = new Map<string, number>();
@@ -39,4 +42,11 @@ export function createExpiryCheck(now: () => number, monotonicNow = () => perfor
     if (deadlines.size > CREDENTIALS_MAX) deadlines.delete(deadlines.keys().next().value ?? id);
     return isExpired;
   };
+}
+
+/** Checks the tokens of a password history sign-in as one credential, so that minting more of them displaces no other. */
+export function createSignInCheck(now: () => number): (user: string, startsAt: number) => boolean {
+  const isExpired = createExpiryCheck(now);
+  return (user, startsAt) =>
+    isExpired(`${user} ${startsAt}`, { startsAt, expiresAt: startsAt + PASSWORD_HISTORY_SIGN_IN_MS });
 }

@@ -4,7 +4,7 @@
  */
 
 import { MINUTE_MS } from '../../platform/durations.ts';
-import { isWithinPeriod, type ValidityPeriod } from '../../platform/validity-period.ts';
+import { isWithinPeriod, PASSWORD_HISTORY_SIGN_IN_MS, type ValidityPeriod } from '../../platform/validity-period.ts';
 
 export const PAIRING_REASON = 'phone_pairing';
 export const PASSWORD_HISTORY_REASON = 'password_history';
@@ -18,7 +18,7 @@ export type ShortLivedReason = typeof PAIRING_REASON | typeof PASSWORD_HISTORY_R
 /** Counted from the password, even if a second factor follows. */
 export const SESSION_LIFETIME_MS: Readonly<Record<ShortLivedReason, number>> = {
   [PAIRING_REASON]: 5 * MINUTE_MS,
-  [PASSWORD_HISTORY_REASON]: 10 * MINUTE_MS,
+  [PASSWORD_HISTORY_REASON]: PASSWORD_HISTORY_SIGN_IN_MS,
 };
 
 const COMMON_PATHS = [

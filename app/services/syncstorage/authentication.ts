@@ -8,7 +8,7 @@ import { readOwner, readPasswordHistoryAt, readValidAt } from '../../domain/assi
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
-import { createExpiryCheck, type ValidityPeriod } from '../../platform/validity-period.ts';
+import { createSignInCheck } from '../../platform/validity-period.ts';
 import { StorageRefused } from './errors.ts';
 import type { NodeSecret, NodeSecretsReader } from './node-secrets.ts';
 import type { Caller } from './ports.ts';
@@ -21,8 +21,8 @@ const TOKEN_ID_CHARACTERS = 22;
 interface VerifiedToken extends Caller {
   /** Seconds since the epoch. */
   readonly expires: number;
-  /** Set if the token comes from a password history sign-in. */
-  readonly passwordHistory: ValidityPeriod | undefined;
+  /** The time of the password history sign-in that the token comes from, if any, in ms since the epoch. */
+  readonly passwordHistoryAt: number | undefined;
   readonly key: Buffer;
   /** The secret that signed the token. The cache entry is invalid once that secret is removed. */
   readonly signedBy: NodeSecret;
@@ -51,7 +51,7 @@ interface AuthenticationOptions {
 export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<Caller> {
   const { secrets, now } = options;
   const cache = new LRUCache<string, VerifiedToken>({ max: TOKEN_CACHE_SIZE });
-  const isExpired = createExpiryCheck(now);
+  const isExpired = createSignInCheck(now);
 
   const resolveToken = async (id: string): Promise<VerifiedToken> => {
     const currentSecrets = await secrets.current();
@@ -67,15 +67,15 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     const { signedUrl = signedBy.node } = options;
     const url = new URL(signedUrl);
     const address = { host: url.hostname, port: portOf(url), prefix: pathPrefixOf(signedUrl) };
-    const startsAt = readPasswordHistoryAt(payload);
+    const passwordHistoryAt = readPasswordHistoryAt(payload);
     const token = {
       uid: uid as number,
       expires,
       validAt: readValidAt(payload),
       owner: readOwner(payload),
       tokenId: createHash('sha256').update(id).digest('base64url').slice(0, TOKEN_ID_CHARACTERS),
-      isPasswordHistorySignIn: startsAt !== undefined,
-      passwordHistory: startsAt === undefined ? undefined : { startsAt, expiresAt: expires * 1000 },
+      isPasswordHistorySignIn: passwordHistoryAt !== undefined,
+      passwordHistoryAt,
       key: Buffer.from(key),
       signedBy,
       address,
@@ -88,9 +88,8 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     const header = parseHawkHeader(headers.authorization ?? '');
     if (header === undefined) throw unauthorized('no Hawk header');
     const token = await resolveToken(header.id);
-    const { uid, expires, passwordHistory, key, address } = token;
-    const hasSignInExpired =
-      passwordHistory && isExpired(`${uid} ${passwordHistory.startsAt} ${expires}`, passwordHistory);
+    const { uid, expires, passwordHistoryAt, key, address } = token;
+    const hasSignInExpired = passwordHistoryAt !== undefined && isExpired(String(uid), passwordHistoryAt);
     if (hasSignInExpired || expires <= now() / 1000) throw unauthorized('the token has expired');
     const { method = '', url: path = '' } = raw;
     // Restore the path prefix, which clients sign but a proxy may strip.

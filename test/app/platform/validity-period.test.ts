@@ -1,4 +1,4 @@
-/** Tests that no change of the system clock revives a short-lived credential. */
+/** Tests that a short-lived credential stays expired when the system clock is set back. */
 
 import { expect, test } from '@jest/globals';
 import { createExpiryCheck } from '../../../app/platform/validity-period.ts';

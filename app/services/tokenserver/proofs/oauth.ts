@@ -6,7 +6,7 @@ import { thunderbirdUser } from '../../../domain/assignments/account-users.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../domain/oauth/scopes.ts';
 import { verifyAccessToken } from '../../../platform/access-token-verifier.ts';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../platform/json-depth.ts';
-import { createExpiryCheck, type ValidityPeriod } from '../../../platform/validity-period.ts';
+import { createSignInCheck, type ValidityPeriod } from '../../../platform/validity-period.ts';
 import { TokenRefused } from '../token-errors.ts';
 import { type KeyId, parseNumericClaim, type VerifiedIdentity } from './proof.ts';
 import { KeyUnconfirmed } from './published-keys.ts';
@@ -84,11 +84,10 @@ export function createOAuthAuthenticator(
 type PasswordHistoryCheck = (claims: Readonly<Record<string, unknown>>) => ValidityPeriod | undefined;
 
 function createPasswordHistoryCheck(now: () => number): PasswordHistoryCheck {
-  const isExpired = createExpiryCheck(now);
+  const isExpired = createSignInCheck(now);
   return ({ sub, exp, password_history_at: startsAt }) => {
     if (typeof startsAt !== 'number') return undefined;
-    const period = { startsAt, expiresAt: Number(exp) * 1000 };
-    if (!isExpired(`${sub} ${startsAt} ${exp}`, period)) return period;
+    if (!isExpired(String(sub), startsAt)) return { startsAt, expiresAt: Number(exp) * 1000 };
     throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the password history session has expired' });
   };
 }

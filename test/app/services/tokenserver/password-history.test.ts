@@ -11,7 +11,7 @@ import { ANDROID_ID, SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.t
 import { createAuthentication } from '../../../../app/services/syncstorage/authentication.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
-import { AUTHORIZATION_REQUEST, DESKTOP, redemption, SYNC } from '../../../support/oauth-client.ts';
+import { AUTHORIZATION_REQUEST, DESKTOP, redemption, SYNC, signedBy } from '../../../support/oauth-client.ts';
 import { plainUser, secure } from '../../../support/secured-user.ts';
 import { PUBLIC_URL } from '../../../support/store-fixture.ts';
 import { ISSUER, NODE, NODE_SECRET, startTokenService, type TokenService } from '../../../support/token-service.ts';
@@ -140,6 +140,30 @@ describe('the tokens of a password history session', () => {
       user.clock.now = now;
       expect([(await exchange(accessToken)).status, await claimOf(syncToken)]).toEqual([401, 'the token has expired']);
     }
+  });
+
+  test('are remembered as one sign-in, whatever their lifetimes', async () => {
+    await syncDevice();
+    const session = await historyLogin();
+    const accessToken = await accessTokenOf(session);
+    const url = '/v1/oauth/token';
+    const payload = { grant_type: 'fxa-credentials', client_id: DESKTOP, scope: SYNC, ttl: 400 };
+    const headers = signedBy(session, 'POST', url);
+    const shorterAccessToken = (await accounts.app.inject({ method: 'POST', url, headers, payload })).json()
+      .access_token;
+    expect(decodeJwt(shorterAccessToken).exp).not.toBe(decodeJwt(accessToken).exp);
+    const syncToken = await exchange(accessToken);
+    const shorterSyncToken = await tokens.ask(
+      { authorization: `Bearer ${accessToken}`, 'x-keyid': keyId },
+      '/1.0/sync/1.5?duration=400',
+    );
+    user.clock.now += 10 * MINUTE_MS;
+    await Promise.all([exchange(accessToken), claimOf(syncToken)]);
+    user.clock.now -= 8 * MINUTE_MS;
+    expect([(await exchange(shorterAccessToken)).status, await claimOf(shorterSyncToken)]).toEqual([
+      401,
+      'the token has expired',
+    ]);
   });
 
   test('are accepted by no route of the accounts service', async () => {
