@@ -37,9 +37,14 @@ export function journalStatementsInMemory(database: DatabaseSync): void {
   database.exec('PRAGMA temp_store = MEMORY');
 }
 
-/** Runs `statements` in a transaction, and rolls back if it throws. */
+/** Not `isTransaction`, which stays true after a failed rollback. Joining that transaction would never commit. */
+const databasesInTransaction = new WeakSet<DatabaseSync>();
+
+/** Runs `statements` in a transaction, and rolls back if it throws. A nested call joins the outer transaction. */
 export function inTransaction<Value>(database: DatabaseSync, statements: () => Value): Value {
+  if (databasesInTransaction.has(database)) return statements();
   database.exec('BEGIN IMMEDIATE');
+  databasesInTransaction.add(database);
   try {
     const value = statements();
     database.exec('COMMIT');
@@ -48,5 +53,7 @@ export function inTransaction<Value>(database: DatabaseSync, statements: () => V
     // After a disk-full or I/O error, SQLite may already have rolled back.
     if (database.isTransaction) database.exec('ROLLBACK');
     throw error;
+  } finally {
+    databasesInTransaction.delete(database);
   }
 }

@@ -32,7 +32,7 @@ import { hasHistory, startRecording } from './password-history/recording.ts';
 import { createHistoryRemoval, type HistoryRemoval } from './password-history/removal.ts';
 import { createStorageReader, type StorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
-import { journalStatementsInMemory } from './steps.ts';
+import { inTransaction, journalStatementsInMemory } from './steps.ts';
 import { withTimestampCache } from './timestamp-cache.ts';
 import { createWriteRunner } from './write-runner.ts';
 import { createStorageWriter, type StorageWriter } from './writer.ts';
@@ -65,6 +65,7 @@ interface Dependencies {
   readonly owners: Owners;
   readonly leases: Leases;
   readonly history: HistoryRemoval;
+  readonly atomically: <Value>(statements: () => Value) => Value;
   readonly writeLock: WriteLock;
   readonly flush: Flusher['flush'];
   readonly isFlushed: Flusher['isFlushed'];
@@ -110,6 +111,7 @@ export function createSqliteStore(
   const health = createStorageHealth(database, { now: () => performance.now() });
   const { days = 0, recordingSince = null } = historySettings ?? {};
   const history = createHistoryRemoval(database, days, now);
+  const atomically = <Value>(statements: () => Value) => inTransaction(database, statements);
   const deps = {
     reader,
     writer,
@@ -119,6 +121,7 @@ export function createSqliteStore(
     owners,
     leases,
     history,
+    atomically,
     writeLock,
     flush,
     isFlushed,
@@ -139,8 +142,11 @@ export function createSqliteStore(
       uidsOf: async (owner) => owners.uidsOf(owner),
       deleteData: (uid) =>
         durably(uid, () => {
-          writer.deleteCollections(uid);
-          history.erase(uid);
+          // The deletion alone would turn every login into a version.
+          atomically(() => {
+            writer.deleteCollections(uid);
+            history.erase(uid);
+          });
           leases.remove(uid);
         }),
       forgetAccount: (owner) => durably(PROBE_UID, () => history.forgetAccount(owner)),
@@ -191,7 +197,7 @@ function createAccessCheck(deps: Dependencies): (caller: Caller) => Task {
 }
 
 function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller) => Task): UserOperations {
-  const { reader, writer, batches, cleaner, revoked, leases, history, writeLock, flush } = deps;
+  const { reader, writer, batches, cleaner, revoked, leases, history, atomically, writeLock, flush } = deps;
   /** `purge` deletes like a client, and so can a device that still has a token for a revoked uid. */
   const discardHistoryIfAbandoned = (caller: Caller) => {
     const { uid, validAt } = caller;
@@ -309,8 +315,11 @@ function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller
     *deleteAll(caller, check) {
       yield* prepareAccess(caller);
       check(reader.userModified(caller.uid));
-      const time = writer.deleteCollections(caller.uid);
-      discardHistoryIfAbandoned(caller);
+      const time = atomically(() => {
+        const modified = writer.deleteCollections(caller.uid);
+        discardHistoryIfAbandoned(caller);
+        return modified;
+      });
       if (caller.leaseUpdate === undefined) leases.remove(caller.uid);
       yield* finishWrite(caller);
       return time;

@@ -72,6 +72,16 @@ test("the user's erasure is not undone by versions that are recorded before the 
   expect(await storedAfterCleanup(service)).toEqual(['current', 'of Ben']);
 });
 
+test.each([
+  ['a deletion of the Sync data', () => service.admin.deleteData(7)],
+  ['a purge', purge],
+])('%s that cannot erase the history turns no login into a version', async (_name, erase) => {
+  service.database.exec(`CREATE TEMP TRIGGER failErasure BEFORE UPDATE OF uid ON main.passwordHistories
+    BEGIN SELECT RAISE(ABORT, 'the write failed'); END`);
+  await erase().catch(() => undefined);
+  expect(await storedAfterCleanup(service)).toEqual(['of Ben', 'old', 'old keys']);
+});
+
 test('a new password keeps the history', async () => {
   await service.admin.revokeTokens(7, START);
   expect(await ana.payloads()).toEqual(['old']);
