@@ -22,8 +22,6 @@ export interface Assignment extends KnownUser {
   readonly uid: number;
   /** The node's URL; only valid if `hasNode`. */
   readonly node: string;
-  /** When the user got this uid, in ms since the epoch. */
-  readonly assignedAt: number;
   /**
    * Version for optimistic locking. Every write changes it, and succeeds only if the caller read the current version.
    */

@@ -85,6 +85,11 @@ export function readPasswordHistoryAt({ password_history_at }: Readonly<Record<s
   return typeof password_history_at === 'number' ? password_history_at : undefined;
 }
 
+/** @returns undefined if the token names no key, or is the operator's */
+export function readTokenKeyId({ fxa_kid, valid_at }: Readonly<Record<string, unknown>>): string | undefined {
+  return typeof fxa_kid === 'string' && valid_at !== OPERATOR_VALID_AT ? fxa_kid : undefined;
+}
+
 /** Returns the `fxa_uid` of a user's tokens. It lacks the host, and so survives a change of the server's name. */
 export function ownerOf(email: string): string {
   return email.slice(0, email.indexOf('@'));

@@ -4,7 +4,12 @@ import { createHash } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
 import { openServiceToken } from '../../domain/assignments/service-token.ts';
-import { readOwner, readPasswordHistoryAt, readValidAt } from '../../domain/assignments/token-payload.ts';
+import {
+  readOwner,
+  readPasswordHistoryAt,
+  readTokenKeyId,
+  readValidAt,
+} from '../../domain/assignments/token-payload.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
@@ -73,6 +78,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
       expires,
       validAt: readValidAt(payload),
       owner: readOwner(payload),
+      keyId: readTokenKeyId(payload),
       tokenId: createHash('sha256').update(id).digest('base64url').slice(0, TOKEN_ID_CHARACTERS),
       isPasswordHistorySignIn: passwordHistoryAt !== undefined,
       passwordHistoryAt,

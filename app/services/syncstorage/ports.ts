@@ -26,6 +26,8 @@ export interface Caller {
    * @default - claims nothing
    */
   readonly owner?: string | undefined;
+  /** The token's `fxa_kid`, which changes with the account's key. A password history belongs to one such key. */
+  readonly keyId?: string | undefined;
   /** A hash of the token, which stands for its device. Undefined if the call has no token. */
   readonly tokenId?: string | undefined;
   /** Whether the token comes from a sign-in for the password history, which no device can get. @default false */

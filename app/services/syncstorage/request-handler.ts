@@ -33,13 +33,14 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     const { user, method, raw } = request;
     if (user === undefined) throw new Error('the request was not authenticated');
     if (raw.socket.destroyed) return;
-    const { uid, validAt, owner, tokenId } = user;
+    const { uid, validAt, owner, keyId, tokenId } = user;
     const slot = admit(uid, (error) => abortRequest(reply, error, options.report));
     user.slot = slot;
     const userRequest: UserRequest = {
       uid,
       validAt,
       owner,
+      keyId,
       tokenId,
       slot,
       // A streamed response also uses this, to read each further page.

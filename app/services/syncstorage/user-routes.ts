@@ -95,11 +95,12 @@ async function authenticateUser(
   if (caller.uid !== Number(uid)) throw new StorageRefused('the token is for another user', { statusCode: 401 });
   checkRouteAllowed(request, caller, route);
   // The request pipeline fills in `slot` and `onAbort` later.
-  const { validAt, owner, tokenId, isPasswordHistorySignIn = false } = caller;
+  const { validAt, owner, keyId, tokenId, isPasswordHistorySignIn = false } = caller;
   request.user = {
     uid: caller.uid,
     validAt,
     owner,
+    keyId,
     tokenId,
     isPasswordHistorySignIn,
     slot: undefined,

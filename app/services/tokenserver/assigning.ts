@@ -70,13 +70,15 @@ async function findUser(reader: AssignmentReader, serviceUser: ServiceUser) {
  * Admits a password history sign-in without a write, because only a device may create storage or announce a new key.
  *
  * The client chooses its client state. After a password reset, a stolen device could repeat the old one and so keep the
- * old uid, whose versions it can decrypt. The uid must therefore not be older than the key that the issuer vouches for.
+ * old uid, whose versions it can decrypt. The storage service erases those when it sees another `fxa_kid`, so the token
+ * must carry the `keysChangedAt` that the issuer vouches for.
  */
 function requireCurrentStorage(user: Assignment | undefined, identity: VerifiedIdentity): Assignment {
   if (user === undefined) throw new TokenRefused('NO_SYNC_DATA');
   const result = decideUser(user, identity, { newUsers: false });
   if (result.decision === 'refuse') throw userRejectionError(result.refusal);
-  if (result.decision === 'assign' || user.assignedAt < identity.keysChangedAt) throw new TokenRefused('NO_SYNC_DATA');
+  if (result.decision === 'assign' || user.keysChangedAt !== identity.keysChangedAt)
+    throw new TokenRefused('NO_SYNC_DATA');
   return user;
 }
 

@@ -126,8 +126,7 @@ export async function observe(store: Store) {
       const user = await findUser(store, email);
       // The stores differ in whether a retired user still has a node, and reject that user either way.
       const node = user?.hasNode && email !== 'retired' ? user.node : undefined;
-      const oldClientStates = new Set(user?.oldClientStates);
-      return { ...user, node, hasNode: undefined, assignedAt: undefined, version: '', oldClientStates };
+      return { ...user, node, hasNode: undefined, version: '', oldClientStates: new Set(user?.oldClientStates) };
     }),
     left: (await leftData(store)).map((data) => [data.email, data.uid, data.node, data.clientState].join()).sort(),
   };

@@ -71,9 +71,9 @@ function send(reply: FastifyReply, body: PasswordHistoryPage | Record<string, ne
   reply.header('cache-control', 'no-store').type('application/json').send(JSON.stringify(body));
 }
 
-function withOwner({ uid, validAt, owner }: Caller): HistoryCaller {
+function withOwner({ uid, validAt, owner, keyId }: Caller): HistoryCaller {
   if (owner === undefined) throw forbidden('the token names no account');
-  return { uid, validAt, owner };
+  return { uid, validAt, owner, keyId };
 }
 
 function readOffset(request: FastifyRequest): HistoryCursor | undefined {

@@ -285,6 +285,7 @@ function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller
     *upload(target, upload) {
       yield* prepareAccess(target);
       const addedBytes = validateUpload(deps, target, upload);
+      if (hasHistory(target.collection)) history.eraseIfKeyChanged(target);
       // Deleting a collection frees quota at once, but its records stay on disk until they are cleaned up. To bound
       // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads help too.
       yield* cleaner.reclaim(target.uid, Math.max(addedBytes, 1));
@@ -308,6 +309,7 @@ function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller
       yield* prepareAccess(target);
       const { uid, collection } = target;
       check(recordId === undefined ? reader.collectionModified(target) : recordModified(reader, target, recordId));
+      if (hasHistory(collection)) history.eraseIfKeyChanged(target);
       const time = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
       yield* flushAndApply(target);
       return time;
@@ -315,6 +317,7 @@ function createUserOperations(deps: Dependencies, prepareAccess: (caller: Caller
     *deleteAll(caller, check) {
       yield* prepareAccess(caller);
       check(reader.userModified(caller.uid));
+      history.eraseIfKeyChanged(caller);
       const time = atomically(() => {
         const modified = writer.deleteCollections(caller.uid);
         discardHistoryIfAbandoned(caller);

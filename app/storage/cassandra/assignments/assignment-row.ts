@@ -38,7 +38,7 @@ export function resolveAssignment(
   const node = nodes.find(({ node: nodeUrl }) => nodeUrl === stored.node);
   const { placedAt, isUnassigned, changeId: version, ...user } = stored;
   const isNodeValid = node === undefined ? !removed.has(stored.node) : placedAt > node.revokedAt;
-  return { ...user, version, assignedAt: placedAt, hasNode: isNodeValid && !isUnassigned };
+  return { ...user, version, hasNode: isNodeValid && !isUnassigned };
 }
 
 /** Whether the user has stopped using this uid, so that its data can be purged. */

@@ -73,7 +73,6 @@ function toLookupResult(rows: readonly UserRow[]): UserLookupResult {
       clientState: clientState ?? '',
       oldClientStates,
       node: node ?? '',
-      assignedAt: current.created_at ?? 0,
       hasNode: node !== null && isCurrent && !isRevoked,
       version: [uid, generation, current.keys_changed_at, current.replaced_at, isRevoked].join('/'),
     },

@@ -185,14 +185,30 @@ describe('the tokens of a password history session', () => {
     expect(await stored()).toEqual(before);
   });
 
-  test('do not reach the old uid after a password reset, even if a device keeps it with the old key', async () => {
-    const { uid } = (await syncDevice()).body;
-    user.clock.now += MINUTE_MS;
+  test.each([
+    ['ahead', 5 * MINUTE_MS],
+    ['behind', -60 * MINUTE_MS],
+  ])('name the new key if a device keeps the old uid after a reset, with the clock %s', async (_name, offsetMs) => {
+    const before = await syncDevice();
+    user.clock.now += offsetMs;
     await user.client.resetAccount(await user.startReset());
     const { sessionToken } = await user.client.login({ email: user.email, password: 'second' });
-    const oldKeyId = await keyIdOf(sessionToken, user.kB);
-    expect((await exchange(await accessTokenOf(sessionToken), oldKeyId)).body['uid']).toBe(uid);
-    expect((await exchange(await accessTokenOf(await historyLogin('second')), oldKeyId)).status).toBe(409);
+    const forgedKeyId = await keyIdOf(sessionToken, user.kB);
+    const openHistory = async () => exchange(await accessTokenOf(await historyLogin('second')), forgedKeyId);
+    expect((await openHistory()).status).toBe(409);
+    expect((await exchange(await accessTokenOf(sessionToken), forgedKeyId)).body['uid']).toBe(before.body['uid']);
+    expect(Buffer.from(String((await openHistory()).body['id']), 'base64url').toString()).toContain(forgedKeyId);
+    expect(forgedKeyId).not.toBe(keyId);
+  });
+
+  test('reach the uid of a key that was created while the clock was ahead', async () => {
+    user.clock.now += 5 * MINUTE_MS;
+    await user.client.resetAccount(await user.startReset());
+    const { sessionToken } = await user.client.login({ email: user.email, password: 'second' });
+    const newKeyId = await keyIdOf(sessionToken, 'ab'.repeat(32));
+    const { uid } = (await exchange(await accessTokenOf(sessionToken), newKeyId)).body;
+    const history = await exchange(await accessTokenOf(await historyLogin('second')), newKeyId);
+    expect([history.status, history.body['uid']]).toEqual([200, uid]);
   });
 
   test('reach the same uid after a reset with the recovery key', async () => {

@@ -47,14 +47,7 @@ beforeAll(async () => {
     reader: {
       findUser: async ({ email }) => {
         const user = users.get(email);
-        const claims = {
-          generation: 1n,
-          keysChangedAt: 1n,
-          clientState: '',
-          oldClientStates: [],
-          version: '1',
-          assignedAt: 1,
-        };
+        const claims = { generation: 1n, keysChangedAt: 1n, clientState: '', oldClientStates: [], version: '1' };
         return { pattern: '{node}/1.5/{uid}', user: user && { ...user, ...claims, hasNode: true } };
       },
     },

@@ -62,6 +62,7 @@ export function createHistoryOperations(database: DatabaseSync, deps: Dependenci
     *page(caller, after) {
       yield* prepareAccess(caller);
       const { uid, owner } = caller;
+      history.eraseIfKeyChanged(caller);
       // A wiped collection's records become versions only as they are removed.
       for (const { number } of selectWipes.all(uid)) yield* cleaner.finishDeletion(Number(number));
       yield* history.trim(uid);

@@ -3,6 +3,7 @@
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
 import { DAY_MS } from '../../../../platform/durations.ts';
 import { INTERNAL_LIMITS } from '../../limits.ts';
+import type { Caller } from '../../ports.ts';
 import { toSyncTime } from '../../times.ts';
 import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from '../steps.ts';
 
@@ -13,6 +14,11 @@ export interface HistoryRemoval {
   erase(uid: number): void;
   /** The same for a uid that its account has left, which says nothing about the account's current history. */
   discard(uid: number): void;
+  /**
+   * Erases the uid's history unless it was written under the caller's key. Call it before versions are listed or made.
+   * A new key normally comes with a new uid, but a stolen device can keep the old uid after a password reset.
+   */
+  eraseIfKeyChanged(caller: Caller): void;
   /** Erases the histories of all the owner's uids in the same way, and saves the owner's off switch. */
   eraseAccount(owner: string, isEnabled: boolean): void;
   /** Deletes the owner's off switch. */
@@ -68,6 +74,8 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
      ON CONFLICT (owner) DO UPDATE SET erasedAt = ?2`,
   );
   const saveAccount = database.prepare('INSERT OR REPLACE INTO passwordHistoryAccounts VALUES (?, ?, ?)');
+  const selectKeyId = database.prepare('SELECT keyId FROM passwordHistoryKeyIds WHERE uid = ?');
+  const saveKeyId = database.prepare('INSERT OR REPLACE INTO passwordHistoryKeyIds VALUES (?, ?)');
   const deleteAccount = database.prepare('DELETE FROM passwordHistoryAccounts WHERE owner = ?');
 
   const historyOf = (uid: number) => findHistory.get(uid) as HistoryRow | undefined;
@@ -108,6 +116,13 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
   return {
     erase: (uid) => eraseUid(uid, true),
     discard: (uid) => eraseUid(uid, false),
+    eraseIfKeyChanged: ({ uid, keyId }) => {
+      if (days === 0 || keyId === undefined || selectKeyId.get(uid)?.['keyId'] === keyId) return;
+      inTransaction(database, () => {
+        eraseUid(uid, true);
+        saveKeyId.run(uid, keyId);
+      });
+    },
     eraseAccount: (owner, isEnabled) =>
       inTransaction(database, () => {
         for (const { number } of selectOwned.all(owner)) detach(Number(number));

@@ -7,6 +7,7 @@
  * - `passwordVersions.replacedAt` is the timestamp of the write, which can be ahead of the clock. Expiry therefore uses
  *   `savedAt`. `isKeys` marks an earlier `crypto/keys`.
  * - `passwordHistoryWipes` lists the deleted collections whose records become versions as the cleaner removes them.
+ * - `passwordHistoryKeyIds` has the `fxa_kid` of the tokens that wrote each uid's versions.
  * - `passwordHistoryAccounts` is keyed by owner, so that it outlives a uid.
  * - `passwordHistorySettings` has a row once the history has been on. `recordingSince` is NULL while it is off.
  */
@@ -25,6 +26,7 @@ export const PASSWORD_HISTORY_TABLES = `
     number INTEGER PRIMARY KEY, history INTEGER NOT NULL, name TEXT NOT NULL, replacedAt INTEGER NOT NULL,
     savedAt INTEGER NOT NULL
   ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordHistoryKeyIds (uid INTEGER PRIMARY KEY, keyId TEXT NOT NULL) STRICT;
   CREATE TABLE IF NOT EXISTS passwordHistoryAccounts (
     owner TEXT PRIMARY KEY, isEnabled INTEGER NOT NULL DEFAULT 1, erasedAt INTEGER NOT NULL
   ) STRICT;
@@ -60,5 +62,6 @@ export const ERASE_ALL_HISTORIES = `
   DELETE FROM main.passwordVersions;
   DELETE FROM main.passwordHistoryWipes;
   DELETE FROM main.passwordHistories;
+  DELETE FROM main.passwordHistoryKeyIds;
   DELETE FROM main.passwordHistorySettings;
   DELETE FROM main.passwordHistoryGaps`;

@@ -57,6 +57,7 @@ describe.each([
     ['a deletion of the Sync data', () => service.admin.deleteData(7)],
     ["the uid's revocation", () => service.admin.revokeUploads(7)],
     ['a purge', purge],
+    ['a listing with a later key', () => historyUser(service, 7, 'ana', '2-a').list()],
   ])('is erased by %s', async (_name, erase) => {
     await prepare();
     await erase();
@@ -70,6 +71,16 @@ test("the user's erasure is not undone by versions that are recorded before the 
   await ana.save('a', 'new');
   expect(await ana.list()).toMatchObject({ isEnabled: true, since: NOW, versions: [{ payload: 'current' }] });
   expect(await storedAfterCleanup(service)).toEqual(['current', 'of Ben']);
+});
+
+test.each([
+  ['an upload', (user: HistoryUser) => user.save('a', 'new')],
+  ['a deletion', (user: HistoryUser) => user.device('DELETE', `${PASSWORDS}/a`)],
+  ['a wipe', (user: HistoryUser) => user.device('DELETE', '/storage')],
+])('%s with a later key erases the earlier versions, and starts a new history', async (_name, write) => {
+  const afterReset = historyUser(service, 7, 'ana', '2-a');
+  await write(afterReset);
+  expect(await afterReset.payloads()).toEqual(['current']);
 });
 
 test.each([

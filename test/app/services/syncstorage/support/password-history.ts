@@ -9,8 +9,8 @@ export const PASSWORDS = '/storage/passwords';
 
 export type HistoryUser = ReturnType<typeof historyUser>;
 
-export function historyUser(service: StorageService, uid: number, owner: string) {
-  const claims = { fxa_uid: owner, valid_at: START };
+export function historyUser(service: StorageService, uid: number, owner: string, keyId = '1-a') {
+  const claims = { fxa_uid: owner, fxa_kid: keyId, valid_at: START };
   const device = service.user(uid, claims);
   // Each request signs in anew, because a sign-in does not outlast a restart.
   const page: SendRequest = (...request) =>
