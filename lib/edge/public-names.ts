@@ -78,18 +78,21 @@ interface HealthCheckOptions {
   readonly name: string;
   /** @default 10 */
   readonly everySeconds?: number;
+  /** Whether the load balancer has a certificate for the name. @default true */
+  readonly hasCertificate?: boolean;
 }
 
 /** Adds a Route 53 health check of `/__heartbeat__`. */
 export function addHealthCheck(scope: Construct, id: string, options: HealthCheckOptions): CfnHealthCheck {
-  const { environment, name, everySeconds = HEALTH_CHECK_INTERVAL_SECONDS } = options;
+  const { environment, name, everySeconds = HEALTH_CHECK_INTERVAL_SECONDS, hasCertificate = true } = options;
   return new CfnHealthCheck(scope, id, {
     healthCheckConfig: {
       type: 'HTTPS',
       fullyQualifiedDomainName: name,
       port: HTTPS_PORT,
       // AWS does not document that its checkers support ECDSA. Without SNI, they get the RSA certificate.
-      enableSni: twoRegionsOf(environment).ecdsaCertificates !== true,
+      // A checker that gets a certificate without the name it sent repeats the handshake, which delays the response.
+      enableSni: hasCertificate && twoRegionsOf(environment).ecdsaCertificates !== true,
       resourcePath: HEARTBEAT_PATH,
       requestInterval: everySeconds,
       failureThreshold: FAILURE_THRESHOLD,

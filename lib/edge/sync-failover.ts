@@ -41,7 +41,7 @@ export class SyncFailover extends Construct {
 
     // Health checkers do not validate certificates, so this name needs none.
     const direct = addBalancerRecord(this, 'Direct', { zoneId, name: names.direct, balancer });
-    const check = addHealthCheck(this, 'Check', { environment, name: names.direct });
+    const check = addHealthCheck(this, 'Check', { environment, name: names.direct, hasCertificate: false });
     // A checker that asked too early would cache the missing name, and make a healthy node fail over.
     check.addResourceDependency(direct);
 

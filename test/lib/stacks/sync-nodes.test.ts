@@ -97,6 +97,11 @@ describe.each([
       ]);
     });
 
+    test('is checked without SNI, because no certificate has the checked name', () =>
+      expect(propertiesOf([stack], 'AWS::Route53::HealthCheck')).toMatchObject([
+        { HealthCheckConfig: { EnableSNI: false } },
+      ]));
+
     test('changes its name only once the PRIMARY record exists, and checks only a name that exists', () => {
       expect(dependenciesOf('Name')).toEqual(['FailoverPrimary']);
       expect(dependenciesOf('FailoverCheck')).toEqual(['FailoverDirect']);
