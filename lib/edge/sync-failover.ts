@@ -28,6 +28,7 @@ export interface SyncFailoverProps {
 export class SyncFailover extends Construct {
   /** The ARN of the certificate for the other node's name. */
   readonly certificateArn: string;
+  readonly otherRegion: Region;
   private readonly primary: CfnRecordSet;
   private readonly zoneId: string;
 
@@ -38,6 +39,7 @@ export class SyncFailover extends Construct {
     const names = syncNodeNames(environment, region.name);
     const otherNames = syncNodeNames(environment, otherRegion.name);
     this.zoneId = zoneId;
+    this.otherRegion = otherRegion;
 
     // Health checkers do not validate certificates, so this name needs none.
     const direct = addBalancerRecord(this, 'Direct', { zoneId, name: names.direct, balancer });

@@ -1,6 +1,6 @@
 /** Alarms for Sync storage. Its database has its own runbook entries, because it cannot fail over to another region. */
 
-import type { Environment } from '../../regions/schema.ts';
+import type { Environment, Region } from '../../regions/schema.ts';
 import type { Balancer } from '../cluster/balancer.ts';
 import type { Aurora } from '../mysql/aurora.ts';
 import { metricsNamespace } from '../names.ts';
@@ -48,6 +48,24 @@ export function addSyncFailoverAlarms(alarms: Alarms, balancer: Balancer, certif
     missing: 'breaching',
   });
   addCertificateAlarm(alarms, 'SyncOtherNodeCertificateOld', { which: 'syncstorage failover', certificateArn });
+}
+
+/**
+ * Fires in the healthy region while the other node's name resolves to it. That node's own alarm misses a failover
+ * if some checks still pass, if the check is inverted, or if its whole region is down. Dbwriters poll every node, so
+ * the metric does not depend on users.
+ */
+export function addOtherSyncNodeAlarm(alarms: Alarms, environment: Environment, otherRegion: Region): void {
+  alarms.add('SyncOtherNodeFailedOver', {
+    article: 'Sync node health check is failing',
+    which: otherRegion.name,
+    metric: { namespace: metricsNamespace(environment), name: 'SyncFailoverRefusals', statistic: 'Sum' },
+    when: 'above',
+    threshold: 0,
+    // The metric arrives up to three minutes late.
+    periods: 3,
+    outOf: 6,
+  });
 }
 
 /** Each serving region needs this alarm, because the dbwriters of both call every storage node. */

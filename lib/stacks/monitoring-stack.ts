@@ -24,7 +24,12 @@ import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { addRegionAlarms } from '../monitoring/region-alarms.ts';
 import { addCertificateAlarm, addClusterAlarms } from '../monitoring/service-alarms.ts';
 import { addBackupAlarms, addLogRouterAlarms, addRingAlarms, addSearchAlarms } from '../monitoring/stateful-alarms.ts';
-import { addSyncCleanupAlarm, addSyncDatabaseAlarms, addSyncFailoverAlarms } from '../monitoring/sync-alarms.ts';
+import {
+  addOtherSyncNodeAlarm,
+  addSyncCleanupAlarm,
+  addSyncDatabaseAlarms,
+  addSyncFailoverAlarms,
+} from '../monitoring/sync-alarms.ts';
 import type { Aurora } from '../mysql/aurora.ts';
 import {
   bounceQueueName,
@@ -103,7 +108,10 @@ export class MonitoringStack extends RegionStack {
       throttlesWith503: firewall !== undefined,
     });
     addSyncDatabaseAlarms(alarms, aurora, sync.mysql.capacity !== undefined);
-    if (failover) addSyncFailoverAlarms(alarms, syncstorage.balancer, failover.certificateArn);
+    if (failover) {
+      addSyncFailoverAlarms(alarms, syncstorage.balancer, failover.certificateArn);
+      addOtherSyncNodeAlarm(alarms, environment, failover.otherRegion);
+    }
     if (firewall) addFirewallAlarm(alarms, { aclName: firewall.aclName, region: region.name, which: 'Sync' });
   }
 

@@ -1,6 +1,7 @@
 /** Tests a Sync storage node in each serving region, and the update that adds the second one. */
 
 import { describe, expect, test } from '@jest/globals';
+import { createMetricAggregator } from '../../../app/services/log-router/metrics/log-metrics.ts';
 import { deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
 import { type AssembledStack, keyOf, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
@@ -139,12 +140,29 @@ describe.each([
       expect(readable).toEqual([secrets[0]]);
     });
 
+    test('has an alarm that names the other node, on the requests that it refuses for that node', () => {
+      const metrics = createMetricAggregator(() => 0);
+      metrics.add({ id: '1', writtenAt: 0, members: { figures: { 'failover.unavailable': 1, 'failover.moved': 5 } } });
+      const [published] = metrics.data();
+      expect(published).toMatchObject({ Dimensions: [], StatisticValues: { Sum: 1 } });
+      expect(propertiesOf([stackNamed(`prod-${region}-monitoring`, stacks)], 'AWS::CloudWatch::Alarm')).toContainEqual(
+        expect.objectContaining({
+          AlarmName: `prod ${region} / Sync node health check is failing / ${other}`,
+          MetricName: published?.MetricName,
+          ComparisonOperator: 'GreaterThanThreshold',
+          Threshold: 0,
+          TreatMissingData: 'notBreaching',
+        }),
+      );
+    });
+
     test('has the alarms of a single node, and those of the failover', () => {
       const alarmsIn = (all: Stacks, name: string) =>
         resourcesOf([stackNamed(`prod-${name}-monitoring`, all)], 'AWS::CloudWatch::Alarm')
           .map(({ id }) => withoutHash(id))
           .filter((id) => id.includes('Sync'));
-      const expected = [...alarmsIn(before, first), 'AlarmsSyncNodeUnhealthy', 'AlarmsSyncOtherNodeCertificateOld'];
+      const added = ['AlarmsSyncNodeUnhealthy', 'AlarmsSyncOtherNodeFailedOver', 'AlarmsSyncOtherNodeCertificateOld'];
+      const expected = [...alarmsIn(before, first), ...added];
       expect(alarmsIn(stacks, region).sort()).toEqual(expected.sort());
     });
   });

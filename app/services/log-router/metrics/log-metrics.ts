@@ -46,6 +46,7 @@ const LOG_METRICS: readonly LogMetric[] = [
   { metric: 'ProcessesRestarted', fieldPattern: /^figures\.restarts\./ },
   { metric: 'ProcessesWithoutWriter', fieldPattern: /^figures\.mysql\.withoutWriter$/ },
   { metric: 'SyncCleanupFailures', fieldPattern: /^figures\.sync\.cleanupFailures$/ },
+  { metric: 'SyncFailoverRefusals', fieldPattern: /^figures\.failover\.unavailable$/ },
   { metric: 'LinesLost', fieldPattern: /^lostLines$/, omitTimestamp: true },
   { metric: 'HintsNotKept', fieldPattern: /^figures\.hintsNotKept\./, omitTimestamp: true },
   { metric: 'VolumeUsedPercent', fieldPattern: /^figures\.volume\.usedPercent$/, byNode: true },
