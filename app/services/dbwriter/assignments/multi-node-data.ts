@@ -37,13 +37,19 @@ export interface MultiNodeOptions {
 /** Resolves to undefined or false if the node denies that the users are its own. */
 type NodeCall<Value> = (client: StorageClient, users: AccountUsers) => Promise<Value | undefined>;
 
-interface CallOptions {
-  readonly failedNodes?: Set<ConnectToStorage> | undefined;
+interface Target extends NodeConnection {
+  /** The account's users on this node. */
+  readonly users: AccountUsers;
+  /** False if the node can have only abandoned data. */
+  readonly isRequired: boolean;
+}
+
+interface TargetOptions {
   /**
    * A deletion must not miss the only copy. So it confirms the assignments globally, and requires a drained user's
    * last node even if that is marked down.
    */
-  readonly isDeletion?: boolean;
+  readonly isDeletion: boolean;
 }
 
 /** `measure` and `delete` fail only if one of the account's own nodes does. The purge deletes what others have missed. */
@@ -52,41 +58,61 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
   const confirmedReader = {
     findUser: (user: ServiceUser) => reader.confirmedUser(user, { clientAddress: user.email }),
   };
-  /** @returns the responses, or undefined without any call if a current user is on an external node */
-  const callNodes = async <Value>(uid: string, call: NodeCall<Value>, { failedNodes, isDeletion }: CallOptions) => {
+  /** @returns the nodes to call, or undefined if a current user is on an external node */
+  const findTargets = async (uid: string, { isDeletion }: TargetOptions) => {
     const [allUsers, records] = await Promise.all([
       findAccountUsers(uid, { reader: isDeletion ? confirmedReader : reader, accountsHost }),
       reader.nodesOf(SYNC_SERVICE),
     ]);
     if (!allUsers.current.every((user) => nodes.some(({ node }) => node === user.node))) return undefined;
-    const responses = nodes.map(async ({ node, storage }) => {
+    return nodes.flatMap(({ node, storage }): readonly Target[] => {
       const users = usersOn(node, allUsers);
       const record = records.find((candidate) => candidate.node === node);
       const needsLastNode = isDeletion && users.unassigned.length > 0;
       const canSkip = record === undefined || (record.down && !needsLastNode);
-      if (canSkip && users.current.length === 0) return undefined;
-      const callOrThrow = async (client: StorageClient) => {
-        const value = await call(client, users);
-        if (!value) throw wrongNodeError(node);
-        return value;
-      };
-      const response = callNode(storage, callOrThrow, failedNodes);
-      const isOwnNode = users.current.length > 0 || users.unassigned.length > 0;
-      return isOwnNode ? response : withTimeout(response, OTHER_NODE_WAIT_MS).catch(() => undefined);
+      if (canSkip && users.current.length === 0) return [];
+      return [{ node, storage, users, isRequired: users.current.length > 0 || users.unassigned.length > 0 }];
     });
-    return Promise.all(responses);
   };
   const revocations = nodes.map((node) => createNodeRevocation(node, options));
   return {
     measure: async (uid, failedNodes) => {
-      const usages = await callNodes(uid, measureOnNode, { failedNodes });
-      return usages && sumUsage(usages.map((usage) => Object.entries(usage ?? {})));
+      const targets = await findTargets(uid, { isDeletion: false });
+      if (targets === undefined) return undefined;
+      const usages = await callNodes(targets, measureOnNode, failedNodes);
+      return sumUsage(usages.map((usage) => Object.entries(usage ?? {})));
     },
-    delete: async (uid) => (await callNodes(uid, deleteOnNode, { isDeletion: true })) !== undefined,
+    delete: async (uid) => {
+      const targets = await findTargets(uid, { isDeletion: true });
+      if (targets === undefined) return false;
+      // An error suggests that nothing was deleted, so no node deletes until all required ones have responded.
+      const required = targets.filter(({ isRequired }) => isRequired);
+      await callNodes(required, findOwnUsers);
+      await callNodes(targets, deleteOnNode);
+      return true;
+    },
     revokeTokens: async (uid, generation) => {
       await Promise.all(revocations.map((revokeTokens) => revokeTokens(uid, generation)));
     },
   };
+}
+
+/** @returns the responses, with undefined for a node that fails and is not required */
+function callNodes<Value>(
+  targets: readonly Target[],
+  call: NodeCall<Value>,
+  failedNodes?: Set<ConnectToStorage>,
+): Promise<readonly (Value | undefined)[]> {
+  const responses = targets.map(({ node, storage, users, isRequired }) => {
+    const callOrThrow = async (client: StorageClient) => {
+      const value = await call(client, users);
+      if (!value) throw wrongNodeError(node);
+      return value;
+    };
+    const response = callNode(storage, callOrThrow, failedNodes);
+    return isRequired ? response : withTimeout(response, OTHER_NODE_WAIT_MS).catch(() => undefined);
+  });
+  return Promise.all(responses);
 }
 
 /** Revokes tokens on one node. It includes former uids, because the user may have moved while the node was down. */

@@ -41,7 +41,7 @@ export function twoNodeCases(open: () => Promise<OpenedStore>): void {
   const runAfter = (ms: number) => system.startAfter(ms).finish();
   const markEast = (state: { down?: boolean; closed?: boolean }) =>
     system.operator.updateNode({ service, node: EAST, ...state });
-  /** Cassandra chooses at random, so it takes many users to see every open node. */
+  /** The store chooses at random, so it takes many users to see every open node. */
   const nodesOfNewUsers = async () => {
     const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
     const nodes = new Set<string>();
@@ -122,6 +122,26 @@ export function twoNodeCases(open: () => Promise<OpenedStore>): void {
     system.routeEastTo(east);
     await expect(syncData.measure(eve.accountUid, failedNodes)).rejects.toThrow(StoreUnavailable);
     expect([await syncData.measure(wes.accountUid, failedNodes), east.internalApi.calls]).toEqual([{ tabs: 1 }, 0]);
+  });
+
+  test('a deletion that fails on one node deletes nothing on the other', async () => {
+    const { syncData, west } = system;
+    const email = eve.email.replace('@', ':thunderbird@');
+    const thunderbird = west.recordOf(await assignUser(store, email, { node: WEST }), email);
+    await thunderbird.upload();
+    const hang = Promise.withResolvers<void>();
+    cleanup.defer(hang.resolve);
+    // The failure arrives only after the west node has served another user's deletion.
+    const failingNode = { node: EAST, storage: () => hang.promise.then(() => west.clientFor(EAST)) };
+    const nodes = [failingNode, { node: WEST, storage: async () => west.clientFor(WEST) }];
+    const slowData = createMultiNodeData(nodes, { reader: store, accountsHost: 'accounts.example' });
+    const deletion = slowData.delete(eve.accountUid).catch((error: unknown) => error);
+    await until('a call to the west node', () => west.internalApi.calls > 0);
+    await syncData.delete(wes.accountUid);
+    hang.resolve();
+    expect(await deletion).toBeInstanceOf(StoreUnavailable);
+    expect(await haveData(eve, thunderbird)).toEqual([true, true]);
+    expect([await syncData.delete(eve.accountUid), await haveData(eve, thunderbird)]).toEqual([true, [false, false]]);
   });
 
   test('a deletion that reaches the other node is repeated for weeks, until its own node confirms it', async () => {
