@@ -87,8 +87,9 @@ export interface AssignmentStore extends AssignmentReader {
   raiseUser(user: ServiceUser, options: { seen: Assignment; claims: UserClaims }): Promise<'raised' | 'moved'>;
   /**
    * Gives the user a new uid, if the user has not changed since `seen`. The node is `node` if given, else the user's
-   * current node, else the least utilized one. Users of a revoked node keep their slot on it until they are reassigned.
-   * The uid is at least `minUid`, and so are later ones, except those that another dbwriter has already reserved.
+   * current node, else one of the two least utilized. Users of a revoked node keep their slot on it until they are
+   * reassigned. The uid is at least `minUid`, and so are later ones, except those that another dbwriter has already
+   * reserved.
    */
   assignUser(
     user: ServiceUser,

@@ -368,12 +368,13 @@ test("an account that is assigned to an external node is moved to the environmen
   const data = ['--data', aws.dataFolder];
   await piclIdp(['nodes', 'add', external, '--capacity', '10', ...data]);
   await withDbwriters({ data: aws.dataFolder }, async (writer) => {
-    // This makes the external node the less utilized one.
-    await writer.pinUser({ service: SYNC_SERVICE, email: 'other@example.org', node: url });
-    const pinUser = jest.fn(writer.pinUser);
-    expect(notPassed(await run({ pinUser }))).toEqual([]);
+    // The choice between open nodes is random, so our own is closed from the listing until the pin.
+    const setClosed = (closed: boolean) => writer.updateNode({ service: SYNC_SERVICE, node: url, closed });
+    const listNodes: Operator['listNodes'] = (input) => writer.listNodes(input).finally(() => setClosed(true));
+    const pinUser = jest.fn<Operator['pinUser']>((input) => setClosed(false).then(() => writer.pinUser(input)));
+    expect(notPassed(await run({ listNodes, pinUser }))).toEqual([]);
     expect(pinUser).toHaveBeenCalled();
-    const [unmoved] = notPassed(await run({ pinUser: (input) => writer.pinUser({ ...input, node: external }) }));
+    const [unmoved] = notPassed(await run({ listNodes, pinUser: (input) => pinUser({ ...input, node: external }) }));
     expect(unmoved).toMatchObject({ verdict: 'failed', detail: expect.stringContaining(`was pinned to ${url}`) });
     await writer.removeNode({ service: SYNC_SERVICE, node: external });
   });

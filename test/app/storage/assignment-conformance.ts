@@ -98,6 +98,17 @@ export function describeAssignments(
       expect(new Set(assigned.map(({ node }) => node)).size).toBe(2);
     });
 
+    test('gives new users to a much fuller node too', async () => {
+      const [fuller = '', emptier = ''] = nodes;
+      for (const node of nodes) await store.updateNode(SERVICE, { node, capacity: 999_999_999 });
+      await store.updateNode(SERVICE, { node: emptier, closed: true });
+      for (let round = 0; round < 3; round += 1) await racing(() => assign(newUser()));
+      await store.updateNode(SERVICE, { node: emptier, closed: false });
+      const assigned = [];
+      for (let round = 0; round < 3; round += 1) assigned.push(...(await racing(() => assign(newUser()))));
+      expect(new Set(assigned.map(({ node }) => node))).toEqual(new Set([fuller, emptier]));
+    });
+
     test('never exceeds node capacity under concurrent sign-ins', async () => {
       for (const node of nodes) await store.updateNode(SERVICE, { node, capacity: 4 });
       const results = await racing(() => store.assignUser(newUser(), { seen: undefined, claims: claims(1) }));

@@ -87,7 +87,9 @@ test('a user of each node syncs', async () => {
   movedUser = await clients.signUp(FIRST_REGION);
   deletedUser = await clients.signUp(FIRST_REGION);
   await operate(`nodes update ${SECOND_NODE} --no-closed`);
+  await operate(`nodes update ${FIRST_NODE} --closed`);
   stayingUser = await clients.signUp(FIRST_REGION);
+  await operate(`nodes update ${FIRST_NODE} --no-closed`);
   laptop = await openFirefox(movedUser);
   desktop = await openFirefox(movedUser);
   stayingDevice = await openFirefox(stayingUser);

@@ -18,7 +18,8 @@ export interface ChosenNode {
 }
 
 /**
- * Returns the least utilized node of a service, or undefined if all are full.
+ * Returns one of the two least utilized nodes of a service, or undefined if all are full. The choice is random, because
+ * a batch of a very large capacity never runs out, and the emptier node would get all new users.
  * @param currentNodeIds nodes on which the user already has a slot. They qualify even when full.
  */
 export async function chooseNode(
@@ -39,12 +40,14 @@ export async function chooseNode(
       // `1e0` is a double. With `1.0`, MySQL would round the quotient to five decimals.
       .orderBy(sql`n.current_load * 1e0 / n.capacity`)
       .orderBy('n.id')
-      .limit(1)
-      .executeTakeFirst();
-  const candidate = await findLeastUtilized();
-  if (candidate !== undefined) return candidate;
-  await releaseCapacity(transaction, service);
-  return findLeastUtilized();
+      .limit(2)
+      .execute();
+  let candidates = await findLeastUtilized();
+  if (candidates.length === 0) {
+    await releaseCapacity(transaction, service);
+    candidates = await findLeastUtilized();
+  }
+  return candidates[Math.floor(Math.random() * candidates.length)];
 }
 
 /** Finds a node by URL, even if it is full. */

@@ -156,7 +156,7 @@ function readActiveAssignments(
     .execute();
 }
 
-/** Chooses a node: the requested one, else the user's current one, else the one with the most free capacity. */
+/** Chooses a node: the requested one, else the user's current one, else one of the least utilized. */
 function selectNode(
   transaction: Transaction<Tables>,
   { service }: ServiceUser,

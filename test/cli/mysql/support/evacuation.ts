@@ -74,7 +74,7 @@ export async function expectEvacuation(store: Store): Promise<void> {
   const { from, to, plan, move, signIn } = await openEvacuation(store, cleanup);
   const signInAll = async () => {
     const users = [];
-    // Cassandra chooses at random. A node then gets fewer than two users once in ten billion runs.
+    // The store chooses at random. A node then gets fewer than two users once in ten billion runs.
     for (let number = 0; number < 40; number += 1) users.push(await signIn(number));
     return users;
   };
