@@ -44,9 +44,10 @@ async function uploadPolicies(name: string, json: boolean): Promise<void> {
   const bakes = neededBakes(process.cwd(), environment);
   if (!json) console.log('synthesizing the templates');
   const allStacks = synthesize({ bakesService: bakes.some(({ kinds }) => kinds.includes('service')) });
-  const pipelineStacks = allStacks
-    .filter((stack) => stack.environment === undefined && stack.account === environment.account)
-    .filter((stack) => bakes.some(({ region }) => region === stack.region));
+  // `release pipelines` may deploy these although no bake is due.
+  const pipelineStacks = allStacks.filter(
+    (stack) => stack.environment === undefined && stack.account === environment.account,
+  );
   const setup = await readAccountSetup([...stacksOf(allStacks, name), ...pipelineStacks], allStacks);
   await applyDeployPolicy(setup);
   await applyBoundaryPolicy(setup);

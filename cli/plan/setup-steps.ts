@@ -15,8 +15,8 @@ export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeed
   const uploads = policies.flatMap(({ kind, title, state = 'current' }): readonly Step[] => {
     if (state === 'current') return [];
     const verb = state === 'missing' ? 'create' : 'update';
-    const commands = uploadCommands(kind, account, setup);
-    return [{ title: `${verb} the ${title}`, minutes: 1, commands, account, action: { kind } }];
+    const instructions = uploadInstructions(kind, account, setup);
+    return [{ title: `${verb} the ${title}`, minutes: 1, ...instructions, account, action: { kind } }];
   });
   const bootstraps = setup.bootstraps.map(
     ({ region, command }): Step => ({
@@ -30,16 +30,21 @@ export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeed
   return [...uploads, ...bootstraps];
 }
 
-function uploadCommands(kind: 'policy' | 'boundary', account: string, setup: SetupNeeds): readonly string[] {
+/** Never replaces a policy with its file, which lacks the boundary requirement and the grants of other checkouts. */
+function uploadInstructions(
+  kind: 'policy' | 'boundary',
+  account: string,
+  setup: SetupNeeds,
+): Pick<Step, 'commands' | 'afterwards'> {
   const { upload } = setup;
-  if ('environment' in upload) return [`npx picl-idp deploy-policy --upload ${upload.environment}`];
-  const arn = kind === 'policy' ? deployPolicyArn(account) : boundaryArn(account);
+  if ('environment' in upload) return { commands: [`npx picl-idp deploy-policy --upload ${upload.environment}`] };
+  const name = nameInArn(kind === 'policy' ? deployPolicyArn(account) : boundaryArn(account));
   const file = kind === 'policy' ? upload.policyFile : BOUNDARY_FILE;
-  const operation =
-    setup[kind] === 'missing'
-      ? `create-policy --policy-name ${nameInArn(arn)}`
-      : `create-policy-version --policy-arn ${arn} --set-as-default`;
-  return ['npx picl-idp deploy-policy', `aws iam ${operation} --policy-document file://${file}`];
+  const write = 'npx picl-idp deploy-policy';
+  if (setup[kind] === 'missing')
+    return { commands: [write, `aws iam create-policy --policy-name ${name} --policy-document file://${file}`] };
+  const afterwards = `in account ${account}, add the statements of ${file} to the policy ${name}, and keep its others`;
+  return { commands: [write], afterwards };
 }
 
 export function bakeSteps({ name, after, bakes }: PlanInput): readonly Step[] {

@@ -49,7 +49,7 @@ export interface PlanInput extends BeforeAfter {
 
 export interface SetupNeeds {
   readonly policy: 'current' | 'missing' | 'outdated';
-  /** How the printed commands upload the policies: as files with the AWS CLI, or merged for an environment. */
+  /** The environment whose `deploy-policy --upload` extends the policies, or their file if the account has none. */
   readonly upload: { readonly policyFile: string } | { readonly environment: string };
   /** The state of the permissions boundary. @default 'current' */
   readonly boundary?: SetupNeeds['policy'];

@@ -110,7 +110,7 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
     base,
     changed: after.filter((stack) => isFirstDeploy || isEdited(stack) || getsNewImage(stack)),
     refusals: refusalsIn(name, comparison),
-    setup: inferSetup(after, context),
+    setup: inferSetup(after, context, name),
     isUnverified: false,
     needsKeys: hasNew(SECRET),
     needsLogsInit: hasNew(SEARCH_DOMAIN) || hasUnknownLogSetup || hasOpenSearchSetupChange(after, sources),
@@ -135,7 +135,12 @@ function inferMigrations(
   return migrations.length === 0 ? undefined : migrations;
 }
 
-function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: DeployContext): SetupNeeds {
+/** @param environment an environment in the stacks' account, if that has one. */
+function inferSetup(
+  stacks: readonly AssembledStack[],
+  { comparison, sources }: DeployContext,
+  environment: string | undefined,
+): SetupNeeds {
   const { account } = accountAndRegionOf(stacks);
   const deployedRegions = new Set(
     comparison.before.flatMap((stack) => (stack.account === account ? stack.region : [])),
@@ -143,8 +148,9 @@ function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: 
   const newRegions = [...new Set(stacks.map(({ region }) => region))].filter((region) => !deployedRegions.has(region));
   const bootstraps = newRegions.map((region) => ({ region, command: bootstrapCommand({ account, region }) }));
   const policyFile = deployPolicyFile(account, comparison.after);
+  const upload = environment === undefined ? { policyFile } : { environment };
   const boundary = inferBoundary(account, comparison);
-  if (deployedRegions.size === 0) return { policy: 'missing', upload: { policyFile }, boundary, bootstraps };
+  if (deployedRegions.size === 0) return { policy: 'missing', upload, boundary, bootstraps };
   const isFileChanged =
     policyFile === DEPLOY_POLICY_FILES.mysql ? sources.isMysqlPolicyChanged : sources.isDeployPolicyChanged;
   const statementsOf = (all: readonly AssembledStack[]) =>
@@ -153,7 +159,7 @@ function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: 
     newRegions.length > 0 ||
     policyFile !== deployPolicyFile(account, comparison.before) ||
     (isFileChanged ?? !covers(statementsOf(comparison.before), statementsOf(comparison.after)));
-  return { policy: isOutdated ? 'outdated' : 'current', upload: { policyFile }, boundary, bootstraps };
+  return { policy: isOutdated ? 'outdated' : 'current', upload, boundary, bootstraps };
 }
 
 function inferBoundary(account: string, { before, after }: BeforeAfter): SetupNeeds['policy'] {
@@ -176,8 +182,13 @@ export function hasOpenSearchSetupChange(after: readonly AssembledStack[], sourc
 /** Steps for the `release-*` stacks, which belong to no environment. */
 function pipelineSteps({ before, after }: BeforeAfter, context: DeployContext): readonly Step[] {
   const note = 'this affects no running instance, and can wait: picl-idp deploy does it before its next bake';
+  const { account } = accountAndRegionOf(after);
+  const environments = context.comparison.after.flatMap((stack) =>
+    stack.account === account ? (stack.environment ?? []) : [],
+  );
+  const environment = environments.find((name) => context.sources.recorded.has(name)) ?? environments[0];
   return [
-    ...accountSteps(after, inferSetup(after, context)),
+    ...accountSteps(after, inferSetup(after, context, environment)),
     manualStep('deploy the image pipelines', ['npx picl-idp release pipelines'], note),
     ...deletionSteps(before.filter((stack) => !after.some(({ name }) => name === stack.name))),
   ];

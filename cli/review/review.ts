@@ -161,8 +161,8 @@ export function reviewChange(base: string, stackChanges: Comparison, sources: So
 /** If environments share an account, only the first plan that needs a setup step keeps it. */
 function withoutRepeatedSetup(plans: readonly DeployPlan[]): readonly DeployPlan[] {
   const seen = new Set<string>();
-  const isFirst = ({ account, commands }: PrintedStep) => {
-    const key = JSON.stringify([account, commands]);
+  const isFirst = ({ account, commands, afterwards }: PrintedStep) => {
+    const key = JSON.stringify([account, commands, afterwards]);
     if (account !== undefined && seen.has(key)) return false;
     seen.add(key);
     return true;

@@ -292,10 +292,9 @@ describe("a setting's default", () => {
 
 test('a changed deploy policy is uploaded first', () => {
   const sources = { ...NO_SOURCES, isMysqlPolicyChanged: true };
-  expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(1, 5)).toEqual([
+  expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(1, 4)).toEqual([
     '```sh',
-    'npx picl-idp deploy-policy',
-    'aws iam create-policy-version --policy-arn arn:aws:iam::333333333333:policy/picl-idp-deploy --set-as-default --policy-document file://docs/deploy-policy-mysql.json',
+    'npx picl-idp deploy-policy --upload prod',
     'npx picl-idp synth',
   ]);
 });

@@ -191,8 +191,7 @@ describe('images that are not baked', () => {
 describe('an environment in a new account', () => {
   const moved = DEV.map((stack) => ({ ...stack, account: '987654321098' }));
   const FIRST_DEPLOY = [
-    'npx picl-idp deploy-policy',
-    'aws iam create-policy --policy-name picl-idp-deploy --policy-document file://docs/deploy-policy.json',
+    'npx picl-idp deploy-policy --upload dev',
     'npx cdk bootstrap aws://987654321098/us-east-1 --termination-protection --cloudformation-execution-policies arn:aws:iam::987654321098:policy/picl-idp-deploy',
     'npx picl-idp synth',
     'npx picl-idp doctor dev --prerequisites --fix',
@@ -213,10 +212,11 @@ describe('an environment in a new account', () => {
     expect(commands(DEV, moved, NO_SOURCES, accepted)).toEqual(FIRST_DEPLOY);
   });
 
-  test('may have any name, and a shared account is set up once', () => {
+  test('may have any name, and a shared account is bootstrapped once', () => {
     const steps = commands([], [...moved, ...replaced(moved, /\bdev\b/g, 'qa')]);
     expect(steps).toEqual([
       ...FIRST_DEPLOY,
+      'npx picl-idp deploy-policy --upload qa',
       'npx picl-idp synth',
       'npx picl-idp doctor qa --prerequisites --fix',
       'npx cdk deploy --exclusively qa-us-east-1-box',
@@ -225,14 +225,31 @@ describe('an environment in a new account', () => {
   });
 });
 
+describe('the deploy policy of the release stacks', () => {
+  const releases = ALL.filter(({ environment }) => environment === undefined);
+  const sources = { ...NO_SOURCES, isDeployPolicyChanged: true, isMysqlPolicyChanged: true };
+  const edited = replaced(releases, /"Data":"/g, '"Data":" ');
+
+  test('is uploaded for an environment of their account', () =>
+    expect(commands([...DEV, ...PROD, ...releases], [...DEV, ...PROD, ...edited], sources)).toEqual([
+      'npx picl-idp deploy-policy --upload prod',
+      'npx picl-idp release pipelines',
+    ]));
+
+  test('is not replaced in an account without an environment', () => {
+    const text = reviewText([...DEV, ...releases], [...DEV, ...edited], sources);
+    expect(text).toContain('add the statements of docs/deploy-policy.json to the policy picl-idp-deploy');
+    expect(text).not.toMatch(/aws iam|--upload/);
+  });
+});
+
 test('a new region gets the deploy policy and a bootstrap before its witness joins', () => {
   const steps = commands(
     PROD.filter(({ region }) => region !== 'us-east-2'),
     PROD,
   );
-  expect(steps[0]).toBe('npx picl-idp deploy-policy');
-  expect(steps[1]).toMatch(/^aws iam create-policy-version /);
-  expect(steps[2]).toMatch(/^npx cdk bootstrap aws:\/\/\d{12}\/us-east-2 /);
+  expect(steps[0]).toBe('npx picl-idp deploy-policy --upload prod');
+  expect(steps[1]).toMatch(/^npx cdk bootstrap aws:\/\/\d{12}\/us-east-2 /);
   expect(steps.slice(-3)).toEqual([
     expect.stringMatching(/ prod-us-east-2-data$/),
     'npx picl-idp ring add prod',

@@ -191,8 +191,7 @@ describe('the guard', () => {
 describe('the review', () => {
   test('prepares the policy and the secrets before MySQL is deployed, and initializes it afterwards', () =>
     expect(commands(CASSANDRA, DECLARED)).toEqual([
-      'npx picl-idp deploy-policy',
-      expect.stringMatching(/^aws iam create-policy-version .*deploy-policy-mysql.json$/),
+      'npx picl-idp deploy-policy --upload prod',
       'npx cdk deploy --exclusively prod-us-east-1-secrets',
       'npx picl-idp keys init prod',
       'npx cdk deploy --exclusively prod-us-east-1-network prod-us-west-2-network prod-us-east-1-peering prod-us-west-2-peering',

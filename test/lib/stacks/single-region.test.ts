@@ -98,7 +98,7 @@ describe.each([
 test('the review of the growth fills the new data center before its services start', () => {
   const steps = sectionsOf(reviewText(SINGLE_PROD, stacksOf(sharedStacks(), 'prod')))['How to deploy it'] ?? [];
   expect(steps.filter((line) => /^npx (cdk deploy|picl-idp)/.test(line))).toEqual([
-    'npx picl-idp deploy-policy',
+    'npx picl-idp deploy-policy --upload prod',
     'npx picl-idp synth',
     'npx picl-idp doctor prod --prerequisites --fix',
     'npx cdk deploy --exclusively prod-us-east-1-secrets',
