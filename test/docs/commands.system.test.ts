@@ -87,11 +87,10 @@ afterAll(async () => {
 
 /** Runs each line in its own subshell, with the runbook's shell functions defined. */
 async function runLines(lines: readonly string[]): Promise<ReadonlyMap<string, CommandResult>> {
-  const whole = lines.map((line) =>
-    Object.entries(PLACEHOLDERS).reduce((text, [word, put]) => text.replaceAll(word, put), line),
-  );
-  const script = whole.map((line) => `( ${line}\n) 2>&1; printf '\\0%s\\0' $?`).join('\n');
-  const parts = (await shell.run(`${shellFunctions()}\n${script}`)).stdout.split('\0');
+  const fillIn = (line: string) =>
+    Object.entries(PLACEHOLDERS).reduce((text, [word, put]) => text.replaceAll(word, put), line);
+  const script = lines.map((line) => `( ${fillIn(line)}\n) 2>&1; printf '\\0%s\\0' $?`).join('\n');
+  const parts = (await shell.run(`${fillIn(shellFunctions())}\n${script}`)).stdout.split('\0');
   return new Map(lines.map((line, at) => [line, { text: parts[2 * at] ?? '', code: parts[2 * at + 1] ?? 'not run' }]));
 }
 
@@ -126,6 +125,34 @@ describe('clients', () => {
       'us-east-1.accounts.idp.example.org\tFalse',
       'us-east-1.tokens.idp.example.org\tFalse',
     ]);
+  });
+
+  test("are routed away without the region's stacks, and checks of alarms, Sync and other environments stay", async () => {
+    const checks = [
+      ['us-west-2.accounts.idp.example.org', 10],
+      ['us-west-2.accounts.idp.example.org', 30],
+      ['us-west-2.tokens.idp.example.org', 10],
+      ['us-west-2.accounts.loadtest.idp.example.org', 10],
+      ['direct.us-west-2.sync.idp.example.org', 10],
+    ];
+    for (const [index, [name, interval]] of checks.entries())
+      await shell.run(
+        `aws route53 create-health-check --caller-reference west-${index} --health-check-config Type=HTTPS,FullyQualifiedDomainName=${name},RequestInterval=${interval}`,
+      );
+    expect((await runLine('R=us-west-2; update_checks --disabled --inverted'))?.code).toBe('0');
+    const query = 'HealthChecks[].HealthCheckConfig | [?Inverted].[FullyQualifiedDomainName,RequestInterval,Disabled]';
+    expect(linesOf(await runLine(`aws route53 list-health-checks --output text --query '${query}'`))).toEqual([
+      'us-west-2.accounts.idp.example.org\t10\tTrue',
+      'us-west-2.tokens.idp.example.org\t10\tTrue',
+    ]);
+  });
+
+  test('are not routed away if one of the checks is not found', async () => {
+    expect(await runLine('TOKENS=token.idp.example.org; update_checks --inverted')).toEqual({
+      code: '1',
+      text: 'found no health check of us-east-1.token.idp.example.org\n',
+    });
+    expect((await runLine('check_states'))?.text).not.toContain('True');
   });
 
   test('are not routed away by an invalid option', async () => {
