@@ -104,8 +104,8 @@ function planStacks(before: readonly AssembledStack[], restored: readonly Assemb
   const losses = verdict.refused.filter(({ type }) => type !== 'AWS::Route53::RecordSet');
   const obstacles = [
     ...losses.map(({ resource, fate }) => `${resource} ${fate}`),
-    ...verdict.refusedByAws.flatMap(({ resource, what, isMatterOfOrder }) =>
-      isMatterOfOrder ? [] : `${resource} ${what}`,
+    ...verdict.refusedByAws.flatMap(({ resource, what, isMatterOfOrder, isAllowedInRollback }) =>
+      isMatterOfOrder || isAllowedInRollback ? [] : `${resource} ${what}`,
     ),
     ...missingReferences(after),
   ];

@@ -24,6 +24,8 @@ import { findNameRefusals } from './name-conflicts.ts';
 import { type OperatorSettingsChange, operatorSettingsOf } from './operator-settings.ts';
 import type { Refusal } from './refusal.ts';
 import { findRetentionLosses } from './retention.ts';
+import { refusedSecretLosses } from './secret-access.ts';
+import { refusedSettingChanges } from './service-settings.ts';
 import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
 import { dataLostWith } from './stateful.ts';
@@ -149,6 +151,8 @@ function findRefusals(stackSets: BeforeAfter, { losses }: Changes): readonly Ref
     ...findExportRefusals(stackSets, losses),
     ...environments.flatMap((name) => refusedStoreChanges(filterByEnvironment(stackSets, name))),
     ...environments.flatMap((name) => refusedCassandraChanges(filterByEnvironment(stackSets, name))),
+    ...environments.flatMap((name) => refusedSettingChanges(filterByEnvironment(stackSets, name))),
+    ...environments.flatMap((name) => refusedSecretLosses(filterByEnvironment(stackSets, name))),
   ];
 }
 

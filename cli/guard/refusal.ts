@@ -22,6 +22,8 @@ export interface Refusal {
   readonly isBreaking?: true;
   /** Set if only the deploy order is a problem. `commands` then deploys one part of the change before the rest. */
   readonly isMatterOfOrder?: true;
+  /** Set if a rollback may make the change, because it only returns users to what the earlier release gave them. */
+  readonly isAllowedInRollback?: true;
   /** Set if `regions/accepted-changes.txt` accepts the change. */
   readonly isAccepted?: true;
 }
