@@ -160,8 +160,8 @@ describe('.ci/run changed', () => {
     write('Dockerfile', 'changed');
     commit();
     const { status, calls, parts } = run(['changed', 'main']);
-    expect({ status, parts }).toEqual({ status: 0, parts: ['check', 'plain', 'container'] });
-    expect(calls).toContain('packages check plain container');
+    expect({ status, parts }).toEqual({ status: 0, parts: ['check', 'plain', 'container', 'docker'] });
+    expect(calls).toContain('packages check plain container docker');
   });
 
   test.each([
@@ -171,9 +171,9 @@ describe('.ci/run changed', () => {
     ['the old name of a renamed file', () => git('mv', 'Dockerfile', 'notes.txt')],
   ])('counts %s', (_name, change) => {
     change();
-    expect(listed()).toEqual(['check', 'plain', 'container']);
+    expect(listed()).toEqual(['check', 'plain', 'container', 'docker']);
     commit();
-    expect(listed()).toEqual(['check', 'plain', 'container']);
+    expect(listed()).toEqual(['check', 'plain', 'container', 'docker']);
   });
 
   test('ignores what changed on BASE after the branch left it', () => {
