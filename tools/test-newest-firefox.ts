@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { findMysqld } from '../cli/mysql/mysqld.ts';
+import { firefoxVariables } from './rigs/firefox.ts';
 
 const INSTALL_TIMEOUT_MS = 600_000;
 /** A new release can contact hosts that the tests' preferences and proxy do not cover yet. */
@@ -34,7 +35,10 @@ const folder = mkdtempSync(join(tmpdir(), 'picl-idp-newest-firefox-'));
 try {
   const programFolder = installFirefox(join(folder, 'prefix'));
   // This throws if the program is missing, in which case the tests would silently use the system's Firefox.
-  execFileSync(join(programFolder, 'firefox'), ['--version'], { stdio: 'inherit' });
+  execFileSync(join(programFolder, 'firefox'), ['--version'], {
+    stdio: 'inherit',
+    env: { ...process.env, ...firefoxVariables(folder) },
+  });
   // One test needs MySQL, and cannot download it from inside the namespace.
   await findMysqld();
   const tests = ['npm', 'run', '--silent', 'test:system', '--', ...process.argv.slice(2)];

@@ -120,7 +120,7 @@ const PART_EXCEPTIONS = {
       'test/cli/{logs-session,smoke-test}.system.test.ts',
       'test/docs/**',
       'test/e2e/chaos/{kill-one-process,neighbours}.system.test.ts',
-      'test/e2e/firefox/{behind-nginx,external-accounts,lost-disk,moving-profile}.system.test.ts',
+      'test/e2e/firefox/{behind-nginx,external-accounts,foreign-home,lost-disk,moving-profile}.system.test.ts',
       'test/e2e/firefox/{home-network,preference-files,replacing-a-server,restored-passwords}.system.test.ts',
       'test/e2e/{firefox,pages}/password-history.system.test.ts',
       'test/e2e/logs/**',

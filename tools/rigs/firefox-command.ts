@@ -19,7 +19,7 @@ interface CommandOptions {
   readonly preferences: Preferences;
   /** Added to the arguments that the command passes. */
   readonly parameters: readonly string[];
-  readonly variables: Readonly<Record<string, string>>;
+  readonly variables: NodeJS.ProcessEnv;
 }
 
 /** A `firefox` wrapper on PATH. It adds the test's preferences and arguments, then runs the real browser. */

@@ -68,10 +68,11 @@ export async function startFirefox(options: TestFirefoxOptions): Promise<TestFir
   const folder = await mkdtemp(join(dataFolder === undefined ? memoryTmpdir() : tmpdir(), 'picl-idp-firefox-'));
   const proxy = await startRefusingProxy();
   const preferences = { ...AUTOMATION, ...QUIET, ...proxyPreferences(proxy.port), ...options.preferences };
+  const variables = firefoxVariables(folder);
   const { child, said: readOutput } =
     dataFolder === undefined
-      ? await launchDirectly(options.profileFolder ?? folder, preferences, options)
-      : await openByCommand({ folder, dataFolder, preferences, parameters: AUTOMATION_FLAGS, variables: VARIABLES });
+      ? await launchDirectly(options.profileFolder ?? folder, preferences, variables, options)
+      : await openByCommand({ folder, dataFolder, preferences, parameters: AUTOMATION_FLAGS, variables });
   const browser = await connectDriver(child, readOutput).catch(async (error: unknown) => {
     child.kill('SIGKILL');
     await proxy.stop();
@@ -107,6 +108,7 @@ const AUTOMATION_FLAGS = ['--headless', '--remote-debugging-port=0', '--remote-a
 async function launchDirectly(
   folder: string,
   preferences: Preferences,
+  variables: NodeJS.ProcessEnv,
   { accountsUrl, certificate, userJs, program = findFirefox() ?? 'firefox' }: TestFirefoxOptions,
 ): Promise<OpenedFirefox> {
   await writePreferences(folder, preferences);
@@ -114,7 +116,7 @@ async function launchDirectly(
   if (certificate !== undefined) await acceptCertificate(folder, certificate);
   const child = spawn(program, [...AUTOMATION_FLAGS, '--no-remote', '--profile', folder], {
     stdio: ['ignore', 'ignore', 'pipe'],
-    env: { ...process.env, ...VARIABLES },
+    env: { ...process.env, ...variables },
   });
   let printed = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -131,8 +133,18 @@ const AUTOMATION: Preferences = {
   'focusmanager.testmode': true,
 };
 
-/** Without MOZ_REMOTE_SETTINGS_DEVTOOLS, Firefox ignores a custom Remote Settings server. */
-const VARIABLES = { MOZ_CRASHREPORTER_DISABLE: '1', MOZ_REMOTE_SETTINGS_DEVTOOLS: '1' };
+/** @param home a folder that this user owns. */
+export function firefoxVariables(home: string): NodeJS.ProcessEnv {
+  return {
+    // As root, Firefox exits if one of these three paths belongs to another user, as HOME does in GitHub's container jobs.
+    HOME: home,
+    XDG_RUNTIME_DIR: undefined,
+    XAUTHORITY: undefined,
+    MOZ_CRASHREPORTER_DISABLE: '1',
+    // Without this, Firefox ignores a custom Remote Settings server.
+    MOZ_REMOTE_SETTINGS_DEVTOOLS: '1',
+  };
+}
 
 /** Disables background requests and prompts. The proxy would block the requests, but Firefox waits for some of them. */
 const QUIET: Preferences = {
