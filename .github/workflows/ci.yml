@@ -24,6 +24,15 @@ jobs:
     with:
       # In a pull request, HEAD is GitHub's test merge, whose first parent is the tip of the target branch.
       arguments: ${{ github.event_name == 'pull_request' && 'changed HEAD^1' || 'default' }}
+      size: standard
+
+  # Not required for a merge, because these parts need a larger runner than a private repository has.
+  rehearse:
+    if: github.event_name == 'pull_request' && vars.LARGE_RUNNER != ''
+    uses: ./.github/workflows/parts.yml
+    with:
+      arguments: changed HEAD^1
+      size: large
 
   # The jobs of `test` vary with the change, so a branch rule requires this one.
   tests-passed:

@@ -16,6 +16,10 @@ on:
         description: The arguments of .ci/run that select the parts
         type: string
         required: true
+      size:
+        description: Runs only the standard or only the large parts of that selection
+        type: string
+        default: all
 
 permissions:
   contents: read
@@ -36,13 +40,27 @@ jobs:
           # `changed` needs the merge base.
           fetch-depth: 0
           persist-credentials: false
-      - id: select
+      - name: Select the parts
+        id: select
         env:
           ARGUMENTS: ${{ inputs.arguments || 'full' }}
+          SIZE: ${{ inputs.size || 'all' }}
+          LARGE_RUNNER: ${{ vars.LARGE_RUNNER }}
+        shell: node {0}
         run: |
-          read -ra arguments <<<"$ARGUMENTS"
-          jobs=$(.ci/run --json "${arguments[@]}")
-          echo "jobs=$jobs" | tee -a "$GITHUB_OUTPUT"
+          const { spawnSync } = require('node:child_process');
+          const { appendFileSync } = require('node:fs');
+          const { ARGUMENTS, SIZE, LARGE_RUNNER, GITHUB_OUTPUT } = process.env;
+          const args = ['--json', ...ARGUMENTS.split(' ').filter(Boolean)];
+          const { status, stdout } = spawnSync('.ci/run', args, { stdio: ['ignore', 'pipe', 'inherit'] });
+          if (status !== 0) process.exit(status ?? 1);
+          const selected = JSON.parse(stdout);
+          const large = selected.filter((job) => job.isLarge).map((job) => job.part);
+          if (large.length > 0 && !LARGE_RUNNER)
+            console.log(`::warning::These parts need 12 GiB of memory, and run only if the variable LARGE_RUNNER names a runner: ${large.join(' ')}`);
+          const jobs = selected.filter((job) => (job.isLarge ? LARGE_RUNNER && SIZE !== 'standard' : SIZE !== 'large'));
+          console.log(jobs);
+          appendFileSync(GITHUB_OUTPUT, `jobs=${JSON.stringify(jobs)}\n`);
 
   test:
     name: .ci/run ${{ matrix.part }}
@@ -53,7 +71,7 @@ jobs:
       fail-fast: false
       matrix:
         include: ${{ fromJSON(needs.select.outputs.jobs) }}
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.isLarge && vars.LARGE_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: ${{ matrix.timeoutMinutes }}
     container:
       # The tests need Debian's browsers, and create network namespaces and mounts.
@@ -65,7 +83,16 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The workspace belongs to the runner's user. Some tests change HOME, so a global setting would not reach them.
+      - run: git config --system --add safe.directory '*'
+      # Ubuntu confines /usr/sbin/rsyslogd by its path, also in a rehearsal's instances, where the log agent needs more rules.
+      - name: Unload the host's AppArmor profile for rsyslogd
+        if: matrix.isLarge && runner.environment == 'github-hosted'
+        run: |
+          mountpoint --quiet /sys/kernel/security || mount --types securityfs securityfs /sys/kernel/security
+          if grep --quiet --no-messages '^rsyslogd ' /sys/kernel/security/apparmor/profiles; then
+            printf rsyslogd >/sys/kernel/security/apparmor/.remove
+          fi
       # For MySQL and the newest Firefox, which Debian does not package.
       - uses: mamba-org/setup-micromamba@v3
         with:

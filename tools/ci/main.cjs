@@ -6,7 +6,7 @@
 
 const { changedPaths } = require('./changes.cjs');
 const { readTestCode } = require('./dependents.cjs');
-const { ALL_PARTS, DEFAULT_PARTS, FULL_PARTS, PARTS } = require('./parts.cjs');
+const { ALL_PARTS, DEFAULT_PARTS, FULL_PARTS, LARGE_PARTS, PARTS } = require('./parts.cjs');
 const { partsNeededBy } = require('./select.cjs');
 
 /** @typedef {import('./parts.cjs').Part} Part */
@@ -20,7 +20,7 @@ Installs system packages, runs npm ci, and then runs parts of CI.
   full          all other parts: ${FULL_PARTS.join(' ')}
   changed BASE  the parts that the changes since BASE need, including uncommitted ones
   --list        only print the parts, one per line
-  --json        only print the parts and their timeouts, as a job matrix`;
+  --json        only print the parts, their timeouts and whether they need a large runner, as a job matrix`;
 
 /**
  * @param {string} name
@@ -53,6 +53,12 @@ function selectParts(words) {
   return [...new Set(names.flatMap(partsNamed))];
 }
 
+/** @param {Part} part */
+function jobOf(part) {
+  const job = { part, timeoutMinutes: PARTS[part].timeoutMinutes };
+  return LARGE_PARTS.includes(part) ? { ...job, isLarge: true } : job;
+}
+
 /** @param {readonly string[]} args */
 function main(args) {
   const unknown = args.find((arg) => arg.startsWith('-') && !OPTIONS.includes(arg));
@@ -62,8 +68,7 @@ function main(args) {
 
   const parts = selectParts(args.filter((arg) => !OPTIONS.includes(arg)));
   if (parts.length === 0) console.error('.ci/run: nothing has changed, so no part is needed');
-  if (args.includes('--json'))
-    return console.log(JSON.stringify(parts.map((part) => ({ part, timeoutMinutes: PARTS[part].timeoutMinutes }))));
+  if (args.includes('--json')) return console.log(JSON.stringify(parts.map(jobOf)));
   for (const part of parts) console.log(part);
 }
 

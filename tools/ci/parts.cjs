@@ -28,7 +28,10 @@ const DEFAULT = {
   check: { timeoutMinutes: 20, triggers: ['**'] },
   plain: { timeoutMinutes: 30, triggers: ['**'] },
   slow: { timeoutMinutes: 30, triggers: [...PRODUCT, 'docs/**', 'README.md', 'cdk.json', 'tools/{*,ci/**}'] },
-  system: { timeoutMinutes: 60, triggers: [...PRODUCT, 'client-dist/**', 'cdk.json', 'tsconfig.client.json'] },
+  system: {
+    timeoutMinutes: 60,
+    triggers: [...PRODUCT, '.github/**', 'client-dist/**', 'cdk.json', 'tsconfig.client.json'],
+  },
   container: { timeoutMinutes: 30, triggers: CONTAINER },
   'cassandra-core': {
     timeoutMinutes: 30,
@@ -167,10 +170,17 @@ const DEFAULT_PARTS = /** @type {readonly Part[]} */ (Object.keys(DEFAULT));
 const FULL_PARTS = /** @type {readonly Part[]} */ (Object.keys(FULL));
 const ALL_PARTS = [...DEFAULT_PARTS, ...FULL_PARTS];
 
+/**
+ * These start a rehearsal, which needs 12 GiB of memory. The runners of a private repository on GitHub have 8 GB.
+ * @type {readonly Part[]}
+ */
+const LARGE_PARTS = ['rehearsal', 'rehearsal-cassandra', 'rehearsal-mysql', 'drills', 'vm-box', 'vm-cassandra'];
+
 module.exports = {
   ALL_PARTS,
   DEFAULT_PARTS,
   FULL_PARTS,
+  LARGE_PARTS,
   PARTS,
   PRODUCT,
   TRIGGERS_OF_ALL_PARTS,

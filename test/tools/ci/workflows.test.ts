@@ -1,11 +1,13 @@
 /** The GitHub workflows that run the parts of CI. */
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { DEFAULT_PARTS, FULL_PARTS, PARTS } from '../../../tools/ci/parts.cjs';
+import { DEFAULT_PARTS, FULL_PARTS, LARGE_PARTS, PARTS } from '../../../tools/ci/parts.cjs';
+import { partOf } from '../../../tools/ci/test-files.cjs';
 import { tempDir } from '../../support/temp-dir.ts';
+import { scriptOf } from '../../support/workflow-script.ts';
 
 /** GitHub's own limit for a job. */
 const TIMEOUT_MINUTES_MAX = 360;
@@ -17,19 +19,39 @@ function jobsOf(workflow: string): Record<string, string> {
 }
 
 /** Runs the step of `parts.yml` that computes the job matrix. */
-function select(args: string) {
-  const [, script = ''] = jobsOf('parts.yml')['select']?.split('run: |\n') ?? [];
-  const env = { PATH: process.env['PATH'], ARGUMENTS: args, GITHUB_OUTPUT: join(tempDir(), 'output') };
-  const { status } = spawnSync('bash', ['-eo', 'pipefail', '-c', script], { env });
+function select(args: string, { SIZE = 'all', LARGE_RUNNER = 'large' } = {}) {
+  const script = scriptOf(readFileSync('.github/workflows/parts.yml', 'utf8'), 'Select the parts');
+  const GITHUB_OUTPUT = join(tempDir(), 'output');
+  const env = { PATH: process.env['PATH'], ARGUMENTS: args, SIZE, LARGE_RUNNER, GITHUB_OUTPUT };
+  const { status, stdout } = spawnSync(process.execPath, ['--eval', script], { env, encoding: 'utf8' });
   if (status !== 0) return { status };
-  return { status, jobs: JSON.parse(readFileSync(env.GITHUB_OUTPUT, 'utf8').replace(/^jobs=/, '')) };
+  return { status, stdout, jobs: JSON.parse(readFileSync(env.GITHUB_OUTPUT, 'utf8').replace(/^jobs=/, '')) };
 }
 
 test('each selected part is a job with its own timeout', () => {
   const jobs = [...DEFAULT_PARTS, ...FULL_PARTS].map((part) => ({ part, timeoutMinutes: PARTS[part].timeoutMinutes }));
-  expect([...select('default').jobs, ...select('full').jobs]).toEqual(jobs);
+  expect([...select('default').jobs, ...select('full').jobs]).toMatchObject(jobs);
   expect(jobs.filter(({ timeoutMinutes }) => timeoutMinutes > TIMEOUT_MINUTES_MAX)).toEqual([]);
   expect(jobsOf('parts.yml')['test']).toMatch(/timeout-minutes: \S+ matrix\.timeoutMinutes /);
+});
+
+test.each([
+  ['all', 'large', ['check', 'drills'], false],
+  ['all', '', ['check'], true],
+  ['standard', 'large', ['check'], false],
+  ['standard', '', ['check'], true],
+  ['large', 'large', ['drills'], false],
+])('size %s with LARGE_RUNNER=%s selects %j', (SIZE, LARGE_RUNNER, parts, warns) => {
+  const { jobs, stdout } = select('check drills', { SIZE, LARGE_RUNNER });
+  expect(jobs).toMatchObject(parts.map((part) => ({ part })));
+  expect(/^::warning::.*: drills$/m.test(stdout ?? '')).toBe(warns);
+});
+
+test('the required check waits for no part that starts a rehearsal', () => {
+  const rehearsing = globSync('test/**/*.{rehearsal,drill}.test.ts').map(partOf);
+  expect(new Set(rehearsing)).toEqual(new Set(LARGE_PARTS));
+  expect(jobsOf('ci.yml')['tests-passed']).toContain('needs: test\n');
+  expect(jobsOf('ci.yml')['test']).toContain('size: standard\n');
 });
 
 test('a failed selection fails the workflow', () => {
