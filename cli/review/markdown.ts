@@ -5,6 +5,7 @@ import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import { scriptLines, totalMinutes } from '../plan/step.ts';
 import type { CostChange } from './costs.ts';
+import { escapeMarkdown, escapeStrings, singleLine } from './escape.ts';
 import type { InstanceChange } from './instances.ts';
 import type { Interruption } from './interruptions.ts';
 import type { LossLine } from './losses.ts';
@@ -32,8 +33,11 @@ const REPLACEMENT_TEXTS: Readonly<Record<InstanceChange['renewal'], string>> = {
 /** Smaller changes (dollars per month) appear only in the total. */
 const SHOWN_DOLLARS_MIN = 1;
 
-export function reviewMarkdown(review: Review): string {
-  const { conditions, others, settings, costs, deploy } = review;
+export function reviewMarkdown(report: Review): string {
+  const review = escapeStrings(report);
+  const { conditions, others, costs } = review;
+  // These go into code blocks, or are escaped once they are formatted.
+  const { connections, permissions, settings, deploy } = report;
   const sections: readonly (readonly [string, readonly string[]])[] = [
     ['Rejected by AWS', review.refused.filter((refusal) => !isBreaking(refusal)).flatMap(refusedTexts)],
     ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
@@ -42,8 +46,8 @@ export function reviewMarkdown(review: Review): string {
     ['Service interruptions', review.interruptions.map(interruptionText)],
     ['Instances', [...codeChangeTexts(review.programs), ...review.machines.map(instanceText)]],
     ['Instance settings', collapseOverflow(settings.map(settingText))],
-    ['Network access', diffBlock(review.connections.map(connectionText))],
-    ['IAM permissions', diffBlock(review.permissions.map(permissionText))],
+    ['Network access', diffBlock(connections.map(connectionText))],
+    ['IAM permissions', diffBlock(permissions.map(permissionText))],
     ['Also changed', collapseOverflow(others.map(({ what, change, where }) => `- ${what} (${where}): ${change}`))],
     ['Monthly cost', costTable(costs)],
     ['How to deploy it', deployTexts(deploy)],
@@ -52,6 +56,7 @@ export function reviewMarkdown(review: Review): string {
     '# What this change does',
     '',
     summaryLine(review),
+    ...costSummary(costs),
     ...(review.neverDeployed.length === 0
       ? []
       : [
@@ -188,7 +193,8 @@ function settingText({
   warning,
 }: SettingChange): string {
   const location = instanceNames === undefined ? where : `${instanceNames}; ${where}`;
-  return `- ${settingsFile}: ${setting} ${valueChange(from, to)} (${location})${warning === undefined ? '' : `: **${warning}**`}`;
+  const change = escapeMarkdown(`${settingsFile}: ${setting} ${valueChange(from, to)} (${location})`);
+  return `- ${change}${warning === undefined ? '' : `: **${escapeMarkdown(warning)}**`}`;
 }
 
 function connectionText({ change, from, to, port, why, where }: Review['connections'][number]): string {
@@ -206,7 +212,9 @@ function sign(change: 'added' | 'removed'): string {
 
 /** Wraps lines that start with + or - in a `diff` block, which GitHub highlights. */
 function diffBlock(lines: readonly string[]): readonly string[] {
-  return lines.length === 0 ? [] : collapseOverflow(lines, (blockLines) => ['```diff', ...blockLines, '```']);
+  return lines.length === 0
+    ? []
+    : collapseOverflow(lines, (blockLines) => ['```diff', ...blockLines.map(singleLine), '```']);
 }
 
 function collapseOverflow(
@@ -229,7 +237,7 @@ function planTexts({ environment, isRefused, command, steps }: DeployPlan, needs
   const paragraphs = [
     ...(needsHeading ? [[`### ${environment}`]] : []),
     [isRefused ? refused : commandText(command, steps)],
-    ...(hasNoSteps ? [] : [['```sh', ...scriptLines(steps), '```']]),
+    ...(hasNoSteps ? [] : [['```sh', ...scriptLines(steps).map(singleLine), '```']]),
   ];
   return paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
 }
@@ -239,6 +247,14 @@ function commandText(command: string | undefined, steps: DeployPlan['steps']): s
   const leftOver = steps.flatMap(({ commands, minutes }) => (minutes === undefined ? commands : []));
   const exception = leftOver.length === 0 ? '' : `, except for \`${leftOver.join('` and `')}\``;
   return `\`${command}\` runs these steps in about ${totalMinutes(steps)} min${exception}:`;
+}
+
+/** Repeats the totals at the top, because a long comment on a pull request loses its end. */
+function costSummary(costs: readonly CostChange[]): readonly string[] {
+  const totals = costs
+    .filter(({ items }) => items.length > 0)
+    .map(({ environment, before, after }) => `${environment} ${difference(before, after)}`);
+  return totals.length === 0 ? [] : ['', `Change in monthly cost: ${totals.join(', ')}.`];
 }
 
 /** Formats a review's cost changes as a Markdown table. */
@@ -258,8 +274,11 @@ function environmentRows({ environment, before, after, items, unknown }: CostCha
 }
 
 function row(what: string, before: number, after: number): string {
-  const sign = after < before ? '-' : '+';
-  return `| ${what} | ${dollars(before)} | ${dollars(after)} | ${sign}${dollars(Math.abs(after - before))} |`;
+  return `| ${what} | ${dollars(before)} | ${dollars(after)} | ${difference(before, after)} |`;
+}
+
+function difference(before: number, after: number): string {
+  return `${after < before ? '-' : '+'}${dollars(Math.abs(after - before))}`;
 }
 
 function dollars(amount: number): string {

@@ -1,5 +1,7 @@
 /** Describes a changed setting value for `npm run review`. For a list, only the added and removed items are shown. */
 
+import { codeSpan } from './escape.ts';
+
 /** Longer values are truncated. */
 const VALUE_LENGTH_MAX = 160;
 /** Shorter comma-separated lists are shown in full. */
@@ -37,5 +39,5 @@ function parseList(value: string): readonly string[] | undefined {
 function formatValue(value: string): string {
   const text = value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX)}...` : value;
   // Format JSON and empty values as code, to set them apart from the surrounding text.
-  return /^[\w@%+=:,./?*~-]+$/.test(text) ? text : `\`${text || '""'}\``;
+  return /^[\w@%+=:,./?*~-]+$/.test(text) ? text : codeSpan(text || '""');
 }
