@@ -1,0 +1,121 @@
+/** Runs the script of `drift.yml`, unchanged, with the real CDK CLI. Only the responses about drift are scripted. */
+
+import { execFile } from 'node:child_process';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { devNull } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { App, CfnResource, Stack } from 'aws-cdk-lib';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import type { Operations } from '../../tools/rehearse/aws/api-proxy.ts';
+import { sandboxEnvironment } from '../../tools/rehearse/sandbox-environment.ts';
+import { type AwsApi, startAwsApi } from '../support/aws-api.ts';
+import { tempDir } from '../support/temp-dir.ts';
+import { scriptOf } from '../support/workflow-script.ts';
+
+const ACCOUNT = '333333333333';
+const TIMEOUT_MS = 240_000;
+const QUEUE = { LogicalResourceId: 'Queue', ResourceType: 'AWS::SQS::Queue' };
+const CHANGE = { PropertyPath: '/DelaySeconds', ExpectedValue: '0', ActualValue: '5' };
+/** The result for each stack's queue. Without one, the detection fails. */
+const DRIFTS: Readonly<Record<string, object>> = {
+  'good-same': { StackResourceDriftStatus: 'IN_SYNC' },
+  'good-unreadable': { StackResourceDriftStatus: 'UNKNOWN', DriftStatusReason: 'Access denied' },
+  'bad-modified': { StackResourceDriftStatus: 'MODIFIED', PropertyDifferences: { member: [CHANGE] } },
+};
+const OPERATIONS: Operations = {
+  'cloudformation:DetectStackDrift': ({ parameters }) => ({ StackDriftDetectionId: String(parameters['StackName']) }),
+  'cloudformation:DescribeStackDriftDetectionStatus': ({ parameters }) =>
+    String(parameters['StackDriftDetectionId']) in DRIFTS
+      ? { DetectionStatus: 'DETECTION_COMPLETE' }
+      : { DetectionStatus: 'DETECTION_FAILED', DetectionStatusReason: 'Rate exceeded' },
+  'cloudformation:DescribeStackResourceDrifts': ({ parameters }) => ({
+    StackResourceDrifts: { member: [{ ...QUEUE, ...DRIFTS[String(parameters['StackName'])] }] },
+  }),
+};
+
+const project = tempDir();
+let moto: Moto;
+let api: AwsApi;
+
+beforeAll(async () => {
+  moto = await startMoto({ accountId: ACCOUNT });
+  api = await startAwsApi(moto, OPERATIONS);
+  symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
+  writeFileSync(join(project, 'package.json'), '{}');
+  const app = new App({ outdir: join(project, 'cdk.out') });
+  for (const name of [...Object.keys(DRIFTS), 'bad-failing', 'good-secrets']) {
+    const stack = new Stack(app, name, { env: { account: ACCOUNT, region: 'us-east-1' } });
+    new CfnResource(stack, 'Queue', { type: 'AWS::SQS::Queue' });
+    new CfnResource(stack, 'Other', {
+      type: name === 'good-secrets' ? 'AWS::SecretsManager::Secret' : 'AWS::SNS::Topic',
+    });
+  }
+  app.synth();
+}, MOTO_START_TIMEOUT_MS);
+
+afterAll(async () => {
+  api?.stop();
+  await moto?.stop();
+});
+
+function detectDrift(TARGET: string): Promise<{ status: number; annotations: unknown; summary: string }> {
+  const folder = tempDir();
+  const env = {
+    ...sandboxEnvironment(process.env),
+    ...api.env,
+    AWS_CONFIG_FILE: devNull,
+    AWS_SHARED_CREDENTIALS_FILE: devNull,
+    AWS_EC2_METADATA_DISABLED: 'true',
+    CDK_HOME: folder,
+    CDK_DISABLE_CLI_TELEMETRY: 'true',
+    CDK_DISABLE_VERSION_CHECK: 'true',
+    npm_config_offline: 'true',
+    CI: 'true',
+    RUNNER_TEMP: folder,
+    GITHUB_STEP_SUMMARY: join(folder, 'summary'),
+    TARGET,
+  };
+  writeFileSync(env.GITHUB_STEP_SUMMARY, '');
+  const script = scriptOf(readFileSync('.github/workflows/drift.yml', 'utf8'), 'Detect drift');
+  return new Promise((done) =>
+    execFile('bash', ['-eo', 'pipefail', '-c', script], { cwd: project, env }, (error, stdout) =>
+      done({
+        status: error === null ? 0 : Number(error.code),
+        annotations: stdout.match(/^::\w+::\S+/gm),
+        summary: readFileSync(env.GITHUB_STEP_SUMMARY, 'utf8'),
+      }),
+    ),
+  );
+}
+
+test(
+  'without drift it passes, names what was not checked, and assumes no role',
+  async () => {
+    const { summary, ...result } = await detectDrift('good');
+    expect(result).toEqual({ status: 0, annotations: ['::warning::good-unreadable'] });
+    expect(summary.match(/^## .*/gm)).toEqual([
+      '## good-same: passed',
+      '## good-secrets: not checked',
+      '## good-unreadable: passed',
+    ]);
+    expect(summary).toContain('    Unchecked Resources\n    [ ] AWS::SNS::Topic Other Other\n');
+    expect(summary).toContain('Queue: Access denied');
+    expect(api.parametersOf('DetectStackDrift')).toHaveLength(2);
+    expect(api.parametersOf('AssumeRole')).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'drift fails the job, and so does a failed detection, after which the other stacks are still checked',
+  async () => {
+    const { summary, ...result } = await detectDrift('bad');
+    expect(result).toEqual({ status: 1, annotations: ['::error::bad-failing', '::error::bad-modified'] });
+    expect(summary).toMatch(/Drift detection failed: Rate exceeded.*\[~\] AWS::SQS::Queue Queue.*\/DelaySeconds/s);
+  },
+  TIMEOUT_MS,
+);
+
+test('an environment without stacks fails the job', async () =>
+  expect(await detectDrift('goo')).toEqual({ status: 1, annotations: ['::error::DEPLOY_ENVIRONMENT:'], summary: '' }));
