@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Finds the base commit of a GitHub Actions run, writes `npm run review` to the job summary, and runs `npm run guard`.
-# Reads GITHUB_EVENT_NAME, GITHUB_STEP_SUMMARY and, for a push, PREVIOUS_TIP.
+# Finds the base commit of a GitHub Actions run, and runs `npm run review` and `npm run guard`. Writes a failed guard
+# and the review to the job summary, and to $RUNNER_TEMP/review.md for the pull request's comment.
+# Reads GITHUB_EVENT_NAME, GITHUB_STEP_SUMMARY, RUNNER_TEMP and, for a push, PREVIOUS_TIP.
 set -euo pipefail
 
 # GitHub drops a job summary of more than 1 MiB.
 summary_bytes_max=1000000
+guard_lines_max=100
 
 if [ "$GITHUB_EVENT_NAME" = pull_request ]; then
   # HEAD is GitHub's test merge, whose first parent is the tip of the target branch.
@@ -26,15 +28,27 @@ if ! base=$(git rev-parse --verify --quiet --end-of-options "$wanted^{commit}");
   exit 2
 fi
 
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
 status=0
-review=$(mktemp)
-trap 'rm -f "$review"' EXIT
-npm run --silent review -- "$base" >"$review" || status=$?
-cat "$review"
-head -c "$summary_bytes_max" "$review" >>"$GITHUB_STEP_SUMMARY"
-if [ "$(wc -c <"$review")" -gt "$summary_bytes_max" ]; then
+npm run --silent review -- "$base" >"$scratch/review" || status=$?
+cat "$scratch/review"
+guard_status=0
+npm run --silent guard -- --base "$base" 2>&1 | tee "$scratch/guard" || guard_status=$?
+
+{
+  if [ "$guard_status" != 0 ]; then
+    printf '# The guard failed\n\n'
+    # Indented as a code block, and short enough to leave room for the review in a comment.
+    tr -d '\r' <"$scratch/guard" | sed -n "1,${guard_lines_max}s/^/    /p; $((guard_lines_max + 1))s/.*/    ... The log has the rest./p"
+    echo
+  fi
+  cat "$scratch/review"
+  [ "$status" = 0 ] || printf '\n**The review failed.** The log shows why.\n'
+} >"$RUNNER_TEMP/review.md"
+
+head -c "$summary_bytes_max" "$RUNNER_TEMP/review.md" >>"$GITHUB_STEP_SUMMARY"
+if [ "$(wc -c <"$RUNNER_TEMP/review.md")" -gt "$summary_bytes_max" ]; then
   printf '\n\nThe review is truncated here. The log of this job has all of it.\n' >>"$GITHUB_STEP_SUMMARY"
 fi
-
-npm run --silent guard -- --base "$base" || status=$?
-exit "$status"
+exit $((guard_status != 0 ? guard_status : status))

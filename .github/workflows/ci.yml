@@ -64,3 +64,17 @@ jobs:
         env:
           PREVIOUS_TIP: ${{ github.event.before }}
         run: bash .github/review.sh
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() && github.event_name == 'pull_request' }}
+        with:
+          name: review
+          path: ${{ runner.temp }}/review.md
+          if-no-files-found: ignore
+          overwrite: true
+
+  comment:
+    needs: review
+    if: ${{ !cancelled() && github.event_name == 'pull_request' }}
+    permissions:
+      pull-requests: write
+    uses: ./.github/workflows/review-comment.yml

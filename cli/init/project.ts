@@ -8,7 +8,7 @@ import { isClone, readOptionalJson, requireBuiltPackage } from '../project/root.
 import { LIST_FILE } from './register.ts';
 import { PACKAGE_MANAGERS, type Repository } from './repository.ts';
 import { type Run, writeFile } from './transaction.ts';
-import { workflowPath, workflowSource } from './workflow.ts';
+import { COMMENT_WORKFLOW, workflowPath, workflowSource } from './workflow.ts';
 
 /** What installing the package, `git init` and a new repository on GitHub leave in a folder. */
 const ALLOWED_ENTRY = /^(\..*|node_modules|vendor|package\.json|bunfig\.toml|README.*|LICENSE.*|.*\.tgz)$/;
@@ -20,6 +20,7 @@ const IGNORED = ['node_modules/', 'cdk.out/', '.cdk.out-*/', '/data/', '/.env'];
 const TARBALL = /^(?:file:)?([^:]*\.tgz)$/;
 
 const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
+const commentWorkflowPath = ({ root = '.' }: Repository) => join(root, COMMENT_WORKFLOW);
 const readPackage = (folder: string) => readOptionalJson(join(folder, 'package.json'));
 
 const FILES: Readonly<Record<string, string>> = {
@@ -71,10 +72,14 @@ export function planProject(repository: Repository): readonly string[] {
   if (other !== undefined)
     throw new Error(`${resolve()} has ${other}: run init in an empty folder, or in the root of a clone or project`);
   if (existsSync(workflow)) throw new Error(`${resolve(workflow)} exists, and init would replace it: rename it first`);
+  const commentWorkflow = commentWorkflowPath(repository);
+  // Another project in this repository may have added it.
+  if (existsSync(commentWorkflow) && !readFileSync(commentWorkflow, 'utf8').includes('picl-idp review'))
+    throw new Error(`${resolve(commentWorkflow)} is not picl-idp's, and init needs that name: rename it first`);
   if (!isClone(PACKAGE_ROOT)) requireBuiltPackage();
   const folders = ['node_modules', '.git', 'cdk.out', dirname(workflow), dirname(dirname(workflow))];
   const lockfiles = LOCKFILES.map((name) => join(repository.lockfileFolder, name));
-  const files = [...Object.keys(FILES), workflow, 'package.json', ...lockfiles, '.gitignore'];
+  const files = [...Object.keys(FILES), workflow, commentWorkflow, 'package.json', ...lockfiles, '.gitignore'];
   return [...folders.filter((path) => !existsSync(path)), ...files, 'bin', 'vendor'];
 }
 
@@ -83,6 +88,8 @@ export async function createProject(run: Run, repository: Repository): Promise<r
   const workflow = workflowPath(repository);
   for (const [path, text] of Object.entries(FILES)) writeFile(path, text);
   writeFile(workflow, workflowSource(repository));
+  const commentWorkflow = commentWorkflowPath(repository);
+  if (!existsSync(commentWorkflow)) writeFile(commentWorkflow, readFileSync(join(PACKAGE_ROOT, COMMENT_WORKFLOW)));
   addToGitignore(IGNORED);
   const existing = readPackage('.');
   const tested = readPackage(PACKAGE_ROOT).devDependencies;

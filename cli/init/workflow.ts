@@ -4,6 +4,9 @@ import { basename, join, relative, resolve } from 'node:path';
 import { SNAPSHOTS } from '../guard/snapshot.ts';
 import type { Repository } from './repository.ts';
 
+/** The package includes this workflow, and all projects of a repository share one copy of it. */
+export const COMMENT_WORKFLOW = '.github/workflows/review-comment.yml';
+
 /** GitHub reads workflows only at the root of a repository, which may have several of these projects. */
 export function workflowPath({ root = '.' }: Repository): string {
   return join(root, '.github/workflows', `${workflowName(root)}.yml`);
@@ -16,7 +19,7 @@ function workflowName(root: string): string {
 export function workflowSource({ root = '.', branch, lockfileFolder, packageManager }: Repository): string {
   // A JSON string is valid YAML.
   const pathInRepository = (folder: string) => JSON.stringify(relative(root, folder) || '.');
-  return `# Tests the snapshots, describes what a change does on AWS, and fails if it loses data.
+  return `# Tests the snapshots, comments on what a pull request does on AWS, and fails if it loses data.
 name: ${workflowName(root)}
 
 on:
@@ -26,6 +29,11 @@ on:
 
 permissions:
   contents: read
+
+concurrency:
+  # A newer run replaces that of a pull request, so that only one writes its comment.
+  group: \${{ github.workflow }}-\${{ github.event.pull_request.number || github.sha }}
+  cancel-in-progress: true
 
 jobs:
   test:
@@ -52,11 +60,38 @@ jobs:
       - name: Review and guard
         if: \${{ !cancelled() }}
         run: |
+          review=$RUNNER_TEMP/review.md
           if ! git rev-parse --verify --quiet "$BASE:./${SNAPSHOTS}" > /dev/null; then
-            echo "::notice::Nothing was compared, because the base commit has no snapshots."
+            echo "Nothing was compared, because the base commit has no snapshots." | tee "$review" "$GITHUB_STEP_SUMMARY"
             exit 0
           fi
-          npx picl-idp review "$BASE" >> "$GITHUB_STEP_SUMMARY"
-          npx picl-idp guard --base "$BASE"
+          status=0
+          guard=$(npx picl-idp guard --base "$BASE" 2>&1) || status=$?
+          echo "$guard"
+          {
+            if [ "$status" != 0 ]; then
+              printf '# The guard failed\\n\\n'
+              tr -d '\\r' <<< "$guard" | sed -n '1,100s/^/    /p; 101s/.*/    ... The log has the rest./p'
+              echo
+            fi
+            npx picl-idp review "$BASE" || { status=2; printf '\\n**The review failed.** The log shows why.\\n'; }
+          } > "$review"
+          # GitHub drops a summary of more than 1 MiB.
+          head -c 1000000 "$review" >> "$GITHUB_STEP_SUMMARY"
+          exit "$status"
+      - uses: actions/upload-artifact@v7
+        if: \${{ !cancelled() && github.event_name == 'pull_request' }}
+        with:
+          name: review
+          path: \${{ runner.temp }}/review.md
+          if-no-files-found: ignore
+          overwrite: true
+
+  comment:
+    needs: test
+    if: \${{ !cancelled() && github.event_name == 'pull_request' }}
+    permissions:
+      pull-requests: write
+    uses: ./${COMMENT_WORKFLOW}
 `;
 }

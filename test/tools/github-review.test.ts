@@ -31,6 +31,7 @@ function run(event: 'push' | 'pull_request', previousTip: string, failing = '') 
     PATH: `${folder}/bin:${process.env['PATH']}`,
     GITHUB_EVENT_NAME: event,
     GITHUB_STEP_SUMMARY: join(folder, 'summary'),
+    RUNNER_TEMP: folder,
     PREVIOUS_TIP: previousTip,
     FAILING: failing,
   };
@@ -89,4 +90,15 @@ test.each(['review', 'guard'])('a failing %s fails the job, and both still run',
   const base = commit();
   commit();
   expect(run('push', base, failing)).toMatchObject({ status: 1, calls: callsFor(base) });
+});
+
+test.each([
+  ['', 'output of review\n'],
+  ['guard', '# The guard failed\n\n    output of guard\n\noutput of review\n'],
+  ['review', 'output of review\n\n**The review failed.** The log shows why.\n'],
+])('with the failing command "%s", the summary and the comment are %j', (failing, text) => {
+  commit();
+  commit();
+  expect(run('pull_request', '', failing).summary).toBe(text);
+  expect(readFileSync(join(folder, 'review.md'), 'utf8')).toBe(text);
 });

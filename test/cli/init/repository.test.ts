@@ -7,6 +7,7 @@ import { beforeEach, expect, test } from '@jest/globals';
 import { writeFile } from '../../../cli/init/transaction.ts';
 import { git } from '../../../cli/project/git.ts';
 import { tempDir } from '../../support/temp-dir.ts';
+import { scriptOf } from '../../support/workflow-script.ts';
 
 const PROGRAM = `const { readRepository } = await import('${resolve('cli/init/repository.ts')}');
   const { createProject, planProject } = await import('${resolve('cli/init/project.ts')}');
@@ -92,16 +93,49 @@ test('a folder that the repository ignores gets a repository of its own', () => 
 test("a git URL comes with a note, because GitHub's runners may not reach it", () =>
   expect(createIn('.', 'git+ssh://git@git.example.org/picl-idp.git').notes[1]).toContain('runners cannot reach'));
 
-test('the workflow passes on the commit that adds the project, and guards each later one', () => {
-  addProgram('npx', 'echo "$@"');
+test("a second project keeps the first one's comment workflow, and another workflow of that name is refused", () => {
+  const path = '.github/workflows/review-comment.yml';
+  createIn('first');
+  expect(read(path)).toBe(readFileSync(path, 'utf8'));
+  const edited = `${read(path)}# edited\n`;
+  put(path, edited);
+  createIn('second');
+  expect(read(path)).toBe(edited);
+  put(path, 'name: Something else\n');
+  expect(() => createIn('third')).toThrow("review-comment.yml is not picl-idp's");
+});
+
+function reviewAndGuard(BASE: string, FAILING = '') {
+  const script = scriptOf(read('.github/workflows/picl-idp-idp.yml'), 'Review and guard');
+  const GITHUB_STEP_SUMMARY = join(tempDir(), 'summary');
+  const variables = { BASE, FAILING, GITHUB_STEP_SUMMARY, RUNNER_TEMP: programs };
+  const status = run('idp', ['bash', '-c', 'bash -ec "$0" > /dev/null; printf $?', script], variables);
+  const comment = readFileSync(join(programs, 'review.md'), 'utf8');
+  expect(readFileSync(GITHUB_STEP_SUMMARY, 'utf8')).toBe(comment);
+  return [Number(status), comment];
+}
+
+test('the workflow passes on the commit that adds the project, and reviews and guards each later one', () => {
+  addProgram('npx', 'echo "$@"; [ "$2" != "$FAILING" ]');
   commit();
   createIn('idp');
   put('idp/test/stacks/snapshots/prod/us-east-1-box.json');
   commit();
-  const [, script = ''] = read('.github/workflows/picl-idp-idp.yml').split('run: |\n');
-  const guard = (BASE: string) =>
-    run('idp', ['bash', '-ec', script], { BASE, GITHUB_STEP_SUMMARY: join(programs, 'summary') });
-  for (const base of ['HEAD^1', '0'.repeat(40)]) expect(guard(base)).toContain('Nothing was compared');
+  for (const base of ['HEAD^1', '0'.repeat(40)])
+    expect(reviewAndGuard(base)).toEqual([0, expect.stringContaining('Nothing was compared')]);
   commit();
-  expect(guard('HEAD^1')).toBe('picl-idp guard --base HEAD^1\n');
+  expect(reviewAndGuard('HEAD^1')).toEqual([0, 'picl-idp review HEAD^1\n']);
+  expect(reviewAndGuard('HEAD^1', 'guard')).toEqual([
+    1,
+    '# The guard failed\n\n    picl-idp guard --base HEAD^1\n\npicl-idp review HEAD^1\n',
+  ]);
+  expect(reviewAndGuard('HEAD^1', 'review')).toEqual([2, expect.stringContaining('The review failed')]);
+});
+
+test('the lines that the manual gives older projects are those of a new workflow', () => {
+  createIn('.');
+  const blocks = [...readFileSync('docs/aws/review.md', 'utf8').matchAll(/^ {3}```yaml\n(.*?)^ {3}```/gms)];
+  expect(blocks).toHaveLength(2);
+  for (const [, lines = ''] of blocks)
+    expect(read('.github/workflows/picl-idp.yml')).toContain(lines.replaceAll(/^ {3}/gm, ''));
 });

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 
 const COPIED_PATHS = [
+  '.github',
   'app',
   'bin',
   'lib',
