@@ -53,6 +53,8 @@ const NOT_QUICK = {
 const PART_EXCEPTIONS = {
   plain: NOT_QUICK,
   system: {
+    // It takes seconds, and a broken workflow may stop all other checks.
+    system: ['test/cli/init/actionlint.system.test.ts'],
     mysql: [
       'test/cli/store/cassandra.system.test.ts',
       'test/cli/store/secrets.system.test.ts',
