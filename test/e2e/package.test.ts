@@ -78,8 +78,9 @@ test('the package includes every file and dependency that it imports', () => {
   const { files, packages } = loadedFrom([...programs, manifest.main], STATIC_IMPORT, DYNAMIC_IMPORT);
   expect(files).toContain('cli/cassandra/jars.ts');
   const folders = new Set(files.map((file) => file.split('/')[0]));
-  // The executable, the construct library and the docs are shipped but never imported.
-  expect([...folders, 'bin', 'cdk-dist', 'docs'].sort()).toEqual(manifest.files);
+  // The executable, the construct library, the docs and two workflows are shipped but never imported.
+  const workflows = ['.github/workflows/drift.yml', '.github/workflows/review-comment.yml'];
+  expect([...folders, ...workflows, 'bin', 'cdk-dist', 'docs'].sort()).toEqual(manifest.files);
   expect(packages).toContain('esbuild');
   expect(packages.filter((name) => !(name in manifest.dependencies))).toEqual([]);
 });
