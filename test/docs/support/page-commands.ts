@@ -25,6 +25,8 @@ export function pageCommands(): readonly PageCommand[] {
   const pages = globSync('**/*.md', { cwd: 'docs' }).sort();
   const commands = pages.flatMap((page) => {
     const text = textOf(page).replace(shellFunctions(), '');
+    // Such a page's loops are about something else.
+    if (!/\baws /.test(text)) return [];
     const blocks = [...text.matchAll(FENCED)].map(([, block = '']) => linesOf(block));
     const variables = blocks.flat().filter((line) => ASSIGNMENTS.test(line));
     const awsCommand = new RegExp(page === RUNBOOK ? `^(aws|${functions.join('|')}) ` : '^aws ');
