@@ -59,33 +59,40 @@ jobs:
           fi
 
           status=0
+          checked=0
           log=$RUNNER_TEMP/drift.log
           # One command per stack, because the CLI stops at the first stack whose detection fails.
           for template in "${templates[@]}"; do
             stack=$(basename "$template" .template.json)
-            if grep --quiet '"AWS::SecretsManager::Secret"' "$template"; then
+            if [[ $stack == *-secrets ]]; then
               printf '## %s: not checked\n\nCloudFormation would need to read the values of its secrets.\n\n' "$stack" | summarize
               continue
             fi
+            checked=$((checked + 1))
             result=passed
             # Only -v names the unchecked resources, and only -vv tells which of them could not be read.
             npx cdk drift "$stack" --fail -vv --app cdk.out --no-color --no-notices >"$log" 2>&1 || result=failed
+            # `--fail` ignores a denied or throttled read, so the CLI can pass although nothing was read.
+            if grep --quiet --extended-regexp 'UNKNOWN drift status|drift status is UNKNOWN' "$log"; then
+              result=failed
+            fi
             {
               printf '## %s: %s\n\n' "$stack" "$result"
               # Drops the start-up output and the other debug messages, and indents the rest as a code block.
               awk '/Synthesis time/ { text = ""; next }
-                /^\[[0-9:]+\] / { isDebug = !/Unchecked Resources|UNKNOWN drift status/; sub(/^[^ ]+ /, ""); if (isDebug) next }
+                /^\[[0-9:]+\] / { isDebug = !/Unchecked Resources|UNKNOWN drift status|drift status is UNKNOWN/; sub(/^[^ ]+ /, ""); if (isDebug) next }
                 /^[A-Z]/ || /Number of resources/ { isDebug = 0 }
                 !isDebug && NF { text = text "    " $0 "\n" }
                 END { printf "%s", text }' "$log"
               echo
             } | summarize
-            if grep --quiet 'UNKNOWN drift status' "$log"; then
-              echo "::warning::$stack has resources that CloudFormation could not read. The summary names them."
-            fi
             if [ "$result" = failed ]; then
-              echo "::error::$stack has drifted, or could not be checked."
+              echo "::error::$stack has drifted, or could not be read completely. The summary has the details."
               status=1
             fi
           done
+          if [ "$checked" = 0 ]; then
+            echo "::error::DEPLOY_ENVIRONMENT: got $TARGET, which has only secrets stacks, so nothing was checked"
+            exit 1
+          fi
           exit "$status"

@@ -9,7 +9,7 @@ import { access } from '../support/iam.ts';
 import { hardenedStacks, sharedStacks } from '../support/topology/assembly.ts';
 
 const ROLE = { id: 'arn:aws:iam::333333333333:role/idp-drift', identity: parseStatements(policy) };
-const MANAGED_POLICY_CHARACTERS_MAX = 6144;
+const INLINE_POLICY_CHARACTERS_MAX = 10_240;
 const SECRET = 'AWS::SecretsManager::Secret';
 /** The services whose statements name resources. CloudFormation generates the names of our parameters. */
 const RESOURCES: Readonly<Record<string, string>> = {
@@ -27,10 +27,11 @@ test('the role can read every resource type of the templates, except for secrets
   expect(unreadable.toSorted()).toEqual(['AWS::SecretsManager::ResourcePolicy', SECRET]);
 });
 
-test('the stacks that the workflow skips because of their secrets have no other resources', () => {
-  const skipped = new Set(resources().flatMap(({ resource, stack }) => (resource.Type === SECRET ? [stack] : [])));
-  const types = new Set(resourcesOf([...skipped]).map(({ resource }) => resource.Type));
-  expect([...types].filter((type) => !type.startsWith('AWS::SecretsManager::'))).toEqual([]);
+test('the stacks that the workflow skips hold all secrets, and nothing else', () => {
+  const misplaced = resources().filter(
+    ({ resource, stack }) => stack.name.endsWith('-secrets') !== resource.Type.startsWith('AWS::SecretsManager::'),
+  );
+  expect(misplaced.map(({ resource, stack }) => `${stack.name}: ${resource.Type}`)).toEqual([]);
 });
 
 test.each([
@@ -51,8 +52,8 @@ test.each([
   ['sts:AssumeRole', 'arn:aws:iam::333333333333:role/cdk-piclidp-lookup-role-333333333333-us-east-1'],
 ])('the role may not call %s', (action, resource) => expect(access(ROLE, action, resource)).not.toBe('allowed'));
 
-test('the policy allows no change, and fits into a managed policy', () => {
+test('the policy allows no change, and fits into an inline policy', () => {
   const allowed = policy.Statement.flatMap(({ Effect, Action }) => (Effect === 'Allow' ? Action : []));
   expect(allowed.filter((action) => !/:(BatchDescribe|Describe|Detect|Get|List|View)/.test(action))).toEqual([]);
-  expect(JSON.stringify(policy).length).toBeLessThanOrEqual(MANAGED_POLICY_CHARACTERS_MAX);
+  expect(JSON.stringify(policy).length).toBeLessThanOrEqual(INLINE_POLICY_CHARACTERS_MAX);
 });

@@ -20,15 +20,18 @@ const CHANGE = { PropertyPath: '/DelaySeconds', ExpectedValue: '0', ActualValue:
 /** The result for each stack's queue. Without one, the detection fails. */
 const DRIFTS: Readonly<Record<string, object>> = {
   'good-same': { StackResourceDriftStatus: 'IN_SYNC' },
-  'good-unreadable': { StackResourceDriftStatus: 'UNKNOWN', DriftStatusReason: 'Access denied' },
+  'denied-box': { StackResourceDriftStatus: 'UNKNOWN', DriftStatusReason: 'Access denied' },
+  'denied-stack': { StackResourceDriftStatus: 'IN_SYNC' },
   'bad-modified': { StackResourceDriftStatus: 'MODIFIED', PropertyDifferences: { member: [CHANGE] } },
 };
 const OPERATIONS: Operations = {
   'cloudformation:DetectStackDrift': ({ parameters }) => ({ StackDriftDetectionId: String(parameters['StackName']) }),
-  'cloudformation:DescribeStackDriftDetectionStatus': ({ parameters }) =>
-    String(parameters['StackDriftDetectionId']) in DRIFTS
-      ? { DetectionStatus: 'DETECTION_COMPLETE' }
-      : { DetectionStatus: 'DETECTION_FAILED', DetectionStatusReason: 'Rate exceeded' },
+  'cloudformation:DescribeStackDriftDetectionStatus': ({ parameters }) => {
+    const stack = String(parameters['StackDriftDetectionId']);
+    if (stack === 'denied-stack') return { DetectionStatus: 'DETECTION_COMPLETE', StackDriftStatus: 'UNKNOWN' };
+    if (stack in DRIFTS) return { DetectionStatus: 'DETECTION_COMPLETE' };
+    return { DetectionStatus: 'DETECTION_FAILED', DetectionStatusReason: 'Rate exceeded' };
+  },
   'cloudformation:DescribeStackResourceDrifts': ({ parameters }) => ({
     StackResourceDrifts: { member: [{ ...QUEUE, ...DRIFTS[String(parameters['StackName'])] }] },
   }),
@@ -44,11 +47,11 @@ beforeAll(async () => {
   symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
   writeFileSync(join(project, 'package.json'), '{}');
   const app = new App({ outdir: join(project, 'cdk.out') });
-  for (const name of [...Object.keys(DRIFTS), 'bad-failing', 'good-secrets']) {
+  for (const name of [...Object.keys(DRIFTS), 'bad-failing', 'good-secrets', 'only-secrets']) {
     const stack = new Stack(app, name, { env: { account: ACCOUNT, region: 'us-east-1' } });
     new CfnResource(stack, 'Queue', { type: 'AWS::SQS::Queue' });
     new CfnResource(stack, 'Other', {
-      type: name === 'good-secrets' ? 'AWS::SecretsManager::Secret' : 'AWS::SNS::Topic',
+      type: /-(secrets|box)$/.test(name) ? 'AWS::SecretsManager::Secret' : 'AWS::SNS::Topic',
     });
   }
   app.synth();
@@ -93,15 +96,10 @@ test(
   'without drift it passes, names what was not checked, and assumes no role',
   async () => {
     const { summary, ...result } = await detectDrift('good');
-    expect(result).toEqual({ status: 0, annotations: ['::warning::good-unreadable'] });
-    expect(summary.match(/^## .*/gm)).toEqual([
-      '## good-same: passed',
-      '## good-secrets: not checked',
-      '## good-unreadable: passed',
-    ]);
+    expect(result).toEqual({ status: 0, annotations: null });
+    expect(summary.match(/^## .*/gm)).toEqual(['## good-same: passed', '## good-secrets: not checked']);
     expect(summary).toContain('    Unchecked Resources\n    [ ] AWS::SNS::Topic Other Other\n');
-    expect(summary).toContain('Queue: Access denied');
-    expect(api.parametersOf('DetectStackDrift')).toHaveLength(2);
+    expect(api.parametersOf('DetectStackDrift')).toHaveLength(1);
     expect(api.parametersOf('AssumeRole')).toEqual([]);
   },
   TIMEOUT_MS,
@@ -116,6 +114,19 @@ test(
   },
   TIMEOUT_MS,
 );
+
+test(
+  'an UNKNOWN status of a resource or a stack fails the job, and a secret does not exempt its stack',
+  async () => {
+    const { summary, ...result } = await detectDrift('denied');
+    expect(result).toEqual({ status: 1, annotations: ['::error::denied-box', '::error::denied-stack'] });
+    expect(summary).toMatch(/denied-box: failed.*Queue: Access denied.*denied-stack: failed.*status is UNKNOWN/s);
+  },
+  TIMEOUT_MS,
+);
+
+test('a run that checks no stack fails', async () =>
+  expect(await detectDrift('only')).toMatchObject({ status: 1, annotations: ['::error::DEPLOY_ENVIRONMENT:'] }));
 
 test('an environment without stacks fails the job', async () =>
   expect(await detectDrift('goo')).toEqual({ status: 1, annotations: ['::error::DEPLOY_ENVIRONMENT:'], summary: '' }));
