@@ -65,6 +65,8 @@ jobs:
           PREVIOUS_TIP: ${{ github.event.before }}
         run: bash .github/review.sh
       - uses: actions/upload-artifact@v7
+        # Only the comment needs the artifact, so a failed upload must not fail this check.
+        continue-on-error: true
         if: ${{ !cancelled() && github.event_name == 'pull_request' }}
         with:
           name: review

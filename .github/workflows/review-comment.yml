@@ -47,7 +47,7 @@ jobs:
           /** A zero-width space breaks each mention, entity, issue number, HTML tag, image and labeled link. */
           function disarm(line) {
             if (/^(<details><summary>\d+ more<\/summary>|<\/details>)$/.test(line)) return line;
-            return line.replace(/@|&(?=#|\w+;)|#(?=\d)|<(?=[a-z/!?])|\](?=[(:])/gi, '$&\u200b');
+            return line.replace(/@|&(?=#|\w+;)|#(?=\d)|(?<![a-z\d])GH-(?=\d)|<(?=[a-z/!?])|\](?=[(:])/gi, '$&\u200b');
           }
 
           /** Our own lines come first, where an unclosed code block cannot swallow them. */

@@ -66,20 +66,25 @@ jobs:
             exit 0
           fi
           status=0
-          guard=$(npx picl-idp guard --base "$BASE" 2>&1) || status=$?
+          # After a failed installation, npx would otherwise download whichever package has this name.
+          guard=$(npx --no-install picl-idp guard --base "$BASE" 2>&1) || status=$?
           echo "$guard"
           {
             if [ "$status" != 0 ]; then
               printf '# The guard failed\\n\\n'
+              # Indents the first 100 lines as a code block, and replaces line 101 with a note, to leave room for the review.
               tr -d '\\r' <<< "$guard" | sed -n '1,100s/^/    /p; 101s/.*/    ... The log has the rest./p'
               echo
             fi
-            npx picl-idp review "$BASE" || { status=2; printf '\\n**The review failed.** The log shows why.\\n'; }
+            npx --no-install picl-idp review "$BASE" || { status=2; printf '\\n**The review failed.** The log shows why.\\n'; }
           } > "$review"
-          # GitHub drops a summary of more than 1 MiB.
+          # GitHub drops a summary of more than 1 MiB, so only the log has all of a longer review.
+          cat "$review"
           head -c 1000000 "$review" >> "$GITHUB_STEP_SUMMARY"
           exit "$status"
       - uses: actions/upload-artifact@v7
+        # Only the comment needs the artifact, so a failed upload must not fail this check.
+        continue-on-error: true
         if: \${{ !cancelled() && github.event_name == 'pull_request' }}
         with:
           name: review

@@ -107,7 +107,7 @@ test('a review that just fits is not cut', async () => {
 
 test("the artifact's text mentions nobody, has no HTML or disguised link, and stays out of the log", async () => {
   const lines = [
-    '@^team/all &^#^64;user &^commat;user #^12',
+    '@^team/all &^#^64;user &^commat;user #^12 GH-^12 (gh-^3) high-4',
     '<^img src=x> <^!-- hidden',
     '![a]^(b) [c]^: d',
     '::error::x',

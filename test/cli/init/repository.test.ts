@@ -109,14 +109,15 @@ function reviewAndGuard(BASE: string, FAILING = '') {
   const script = scriptOf(read('.github/workflows/picl-idp-idp.yml'), 'Review and guard');
   const GITHUB_STEP_SUMMARY = join(tempDir(), 'summary');
   const variables = { BASE, FAILING, GITHUB_STEP_SUMMARY, RUNNER_TEMP: programs };
-  const status = run('idp', ['bash', '-c', 'bash -ec "$0" > /dev/null; printf $?', script], variables);
+  const status = run('idp', ['bash', '-c', 'bash -ec "$0" > "$RUNNER_TEMP/log"; printf $?', script], variables);
   const comment = readFileSync(join(programs, 'review.md'), 'utf8');
   expect(readFileSync(GITHUB_STEP_SUMMARY, 'utf8')).toBe(comment);
+  expect(readFileSync(join(programs, 'log'), 'utf8')).toContain(comment);
   return [Number(status), comment];
 }
 
 test('the workflow passes on the commit that adds the project, and reviews and guards each later one', () => {
-  addProgram('npx', 'echo "$@"; [ "$2" != "$FAILING" ]');
+  addProgram('npx', '[ "$1" = --no-install ] || exit 9; shift; echo "$@"; [ "$2" != "$FAILING" ]');
   commit();
   createIn('idp');
   put('idp/test/stacks/snapshots/prod/us-east-1-box.json');
