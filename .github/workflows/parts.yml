@@ -58,7 +58,14 @@ jobs:
           const large = selected.filter((job) => job.isLarge).map((job) => job.part);
           if (large.length > 0 && !LARGE_RUNNER)
             console.log(`::warning::These parts need 12 GiB of memory, and run only if the variable LARGE_RUNNER names a runner: ${large.join(' ')}`);
-          const jobs = selected.filter((job) => (job.isLarge ? LARGE_RUNNER && SIZE !== 'standard' : SIZE !== 'large'));
+          const hasSize = (job) => SIZE === 'all' || SIZE === (job.isLarge ? 'large' : 'standard');
+          const hasRunner = (job) => !job.isLarge || Boolean(LARGE_RUNNER);
+          const jobs = selected.filter(hasSize).filter(hasRunner);
+          // A caller that splits its selection by size may get no job of one size.
+          if (SIZE === 'all' && selected.length > 0 && jobs.length === 0) {
+            console.log('::error::Nothing can run, because all selected parts need a large runner. Set the variable LARGE_RUNNER.');
+            process.exit(1);
+          }
           console.log(jobs);
           appendFileSync(GITHUB_OUTPUT, `jobs=${JSON.stringify(jobs)}\n`);
 

@@ -55,8 +55,8 @@ function selectParts(words) {
 
 /** @param {Part} part */
 function jobOf(part) {
-  const job = { part, timeoutMinutes: PARTS[part].timeoutMinutes };
-  return LARGE_PARTS.includes(part) ? { ...job, isLarge: true } : job;
+  // JSON omits an undefined field.
+  return { part, timeoutMinutes: PARTS[part].timeoutMinutes, isLarge: LARGE_PARTS.includes(part) || undefined };
 }
 
 /** @param {readonly string[]} args */

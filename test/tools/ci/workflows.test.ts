@@ -41,6 +41,7 @@ test.each([
   ['standard', 'large', ['check'], false],
   ['standard', '', ['check'], true],
   ['large', 'large', ['drills'], false],
+  ['large', '', [], true],
 ])('size %s with LARGE_RUNNER=%s selects %j', (SIZE, LARGE_RUNNER, parts, warns) => {
   const { jobs, stdout } = select('check drills', { SIZE, LARGE_RUNNER });
   expect(jobs).toMatchObject(parts.map((part) => ({ part })));
@@ -52,6 +53,10 @@ test('the required check waits for no part that starts a rehearsal', () => {
   expect(new Set(rehearsing)).toEqual(new Set(LARGE_PARTS));
   expect(jobsOf('ci.yml')['tests-passed']).toContain('needs: test\n');
   expect(jobsOf('ci.yml')['test']).toContain('size: standard\n');
+});
+
+test('a manual run of only large parts fails without a large runner', () => {
+  expect(select('drills vm-box', { LARGE_RUNNER: '' })).toEqual({ status: 1 });
 });
 
 test('a failed selection fails the workflow', () => {
