@@ -33,18 +33,18 @@ const REPLACEMENT_TEXTS: Readonly<Record<InstanceChange['renewal'], string>> = {
 /** Smaller changes (dollars per month) appear only in the total. */
 const SHOWN_DOLLARS_MIN = 1;
 
-export function reviewMarkdown(report: Review): string {
-  const review = escapeStrings(report);
-  const { conditions, others, costs } = review;
+export function reviewMarkdown(raw: Review): string {
+  const escaped = escapeStrings(raw);
+  const { conditions, others, costs } = escaped;
   // These go into code blocks, or are escaped once they are formatted.
-  const { connections, permissions, settings, deploy } = report;
+  const { connections, permissions, settings, deploy } = raw;
   const sections: readonly (readonly [string, readonly string[]])[] = [
-    ['Rejected by AWS', review.refused.filter((refusal) => !isBreaking(refusal)).flatMap(refusedTexts)],
-    ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
+    ['Rejected by AWS', escaped.refused.filter((refusal) => !isBreaking(refusal)).flatMap(refusedTexts)],
+    ['Breaking changes', escaped.refused.filter(isBreaking).flatMap(refusedTexts)],
     ['May fail', conditions.map(({ what, where }) => `- ${where}: ${what}`)],
-    ['Lost or replaced', review.losses.map(lossText)],
-    ['Service interruptions', review.interruptions.map(interruptionText)],
-    ['Instances', [...codeChangeTexts(review.programs), ...review.machines.map(instanceText)]],
+    ['Lost or replaced', escaped.losses.map(lossText)],
+    ['Service interruptions', escaped.interruptions.map(interruptionText)],
+    ['Instances', [...codeChangeTexts(escaped.programs), ...escaped.machines.map(instanceText)]],
     ['Instance settings', collapseOverflow(settings.map(settingText))],
     ['Network access', diffBlock(connections.map(connectionText))],
     ['IAM permissions', diffBlock(permissions.map(permissionText))],
@@ -55,15 +55,15 @@ export function reviewMarkdown(report: Review): string {
   return [
     '# What this change does',
     '',
-    summaryLine(review),
+    summaryLine(escaped),
     ...costSummary(costs),
-    ...(review.neverDeployed.length === 0
+    ...(escaped.neverDeployed.length === 0
       ? []
       : [
           '',
-          `**Described as new: ${review.neverDeployed.join(', ')}.** \`${ACCEPTED_FILE}\` says that they were never deployed.`,
+          `**Described as new: ${escaped.neverDeployed.join(', ')}.** \`${ACCEPTED_FILE}\` says that they were never deployed.`,
         ]),
-    ...review.unread.flatMap(({ environment, reason }) => [
+    ...escaped.unread.flatMap(({ environment, reason }) => [
       '',
       `Could not compare the instances, settings, network access and permissions of ${environment}: ${reason}.`,
     ]),
