@@ -1,8 +1,8 @@
 /** Erases the password history of a database that `restore` installs after the server may have run without it. */
 
 import { DatabaseSync } from 'node:sqlite';
+import { inTransaction } from '../../services/syncstorage/store/database.ts';
 import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-history/schema.ts';
-import { inTransaction } from '../../services/syncstorage/store/steps.ts';
 import { readColumn } from './inspecting.ts';
 
 /**
