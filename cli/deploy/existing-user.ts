@@ -14,7 +14,7 @@ import {
   listProblems,
 } from '../smoke-test/checks.ts';
 import { isClientDerivationUnchanged } from '../smoke-test/client-derivation.ts';
-import type { Creation, ExistingUser } from '../smoke-test/existing-user.ts';
+import type { Creation, ExistingUser, Stage } from '../smoke-test/existing-user.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodesIn } from '../topology/stores.ts';
 import { runsRelease } from './baseline.ts';
@@ -66,7 +66,9 @@ export async function prepareExistingUser(
   if (context.options.skipCheck?.includes(EXISTING_USER_CHECK))
     return withoutAccount(`you passed --skip-check ${EXISTING_USER_CHECK}`);
   if (!(await isClientDerivationUnchanged()))
-    throw refusal('app/client derives other keys from a password than before, which would lock out existing users');
+    throw refusal(
+      'app/client derives other keys from a password or a recovery key than before, which would lock out existing users',
+    );
   const oldRegions = findOldRegions(survey);
   if (oldRegions.length === 0) return withoutAccount('no region still ran the previous release');
 
@@ -126,7 +128,7 @@ async function startTest(
 ): Promise<ExistingUserTest> {
   const baselines = new Map<string, Checks>();
   for (const region of oldRegions) {
-    const checks = await runChecks(context, account, region);
+    const checks = await runChecks(context, account, { region, stage: 'before' });
     if (isInconclusive(checks))
       throw refusal(`cannot check the test account in ${region}: ${listProblems(checks).join('; ')}`);
     baselines.set(region, checks);
@@ -137,7 +139,8 @@ async function startTest(
       // A region that an interrupted run has changed has no baseline. It must match the other, unless it was broken.
       const fallback = hasPassed(smokeChecks, 'sign in') ? baselines.get(account.homeRegion) : [];
       const before = baselines.get(region) ?? fallback ?? [];
-      const checks = (await runChecks(context, account, region)).map((check) => skipOldFailure(check, before));
+      const after = await runChecks(context, account, { region, stage: 'after' });
+      const checks = after.map((check) => skipOldFailure(check, before));
       const skipped = checks.filter(({ verdict }) => verdict === 'skipped');
       skippedByRegion.set(
         region,
@@ -155,7 +158,7 @@ async function startTest(
   };
 }
 
-/** An earlier outage explains a failure, but not a newly rejected password or another key. */
+/** An earlier outage explains a failure, but not a newly rejected password or code, or another key. */
 function skipOldFailure(check: Check, before: Checks): Check {
   const earlier = before.find(({ name }) => name === check.name);
   const isNew = earlier?.verdict === 'passed' || (check.isFinal && !earlier?.isFinal);
@@ -166,11 +169,11 @@ function skipOldFailure(check: Check, before: Checks): Check {
 async function runChecks(
   { environment, services, reporter }: Context,
   { user, homeRegion, createdAt }: TestAccount,
-  region: string,
+  { region, stage }: { readonly region: string; readonly stage: Stage },
 ): Promise<Checks> {
   let combined: Checks = [];
   for (let attempt = 1; ; attempt += 1) {
-    const checks = await services.existingUser.check(environment, region, user);
+    const checks = await services.existingUser.check(environment, region, user, stage);
     const [problem] = listProblems(checks);
     if (problem === undefined) return checks;
     combined = keepEarlierFailures(checks, combined);

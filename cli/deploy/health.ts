@@ -42,7 +42,7 @@ const SYNC_STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
 const SYNC_STORAGE_5XX_ALARM = /^AlarmsSync\w+sFail/;
 const SYNC_STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
 /** These checks load static content. If they fail while all others pass, waiting for a boot will not fix them. */
-const STATIC_CHECKS: readonly string[] = ['discovery', 'sign-in page'];
+const STATIC_CHECKS: readonly string[] = ['discovery', 'sign-in page', 'invitation link'];
 /** A single failed request must neither roll back a release nor count as an existing outage. */
 export const SMOKE_ATTEMPTS = 3;
 export const RETRY_MS = 10_000;

@@ -22,6 +22,8 @@ const DETAIL_CHARACTERS_MAX = 200;
 /** The operator's resolver, network or TLS proxy is at fault, or the public zone is not delegated yet. */
 const LOCAL_NETWORK_ERROR =
   /ENOTFOUND|EAI_AGAIN|ENETUNREACH|ENETDOWN|local issuer certificate|self-signed certificate in/;
+/** Three wrong passwords or five wrong codes start a block, which would also fail the checks after a rollback. */
+const FINAL_ERRNOS = [SERVICE_ERRORS.INCORRECT_PASSWORD.errno, SERVICE_ERRORS.INCORRECT_BACKUP_CODE.errno];
 
 export interface SmokeTarget {
   readonly accountsUrl: string;
@@ -93,14 +95,16 @@ export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
     const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
     // The service's own errors are JSON. The firewall blocks addresses with a bad reputation, such as shared CI runners.
     const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));
-    // Three wrong passwords block the address, which would also fail the checks after a rollback.
-    const isFinal = Object(tryParseJson(body)).errno === SERVICE_ERRORS.INCORRECT_PASSWORD.errno;
+    const isFinal = FINAL_ERRNOS.includes(Object(tryParseJson(body)).errno);
     const detail = `${route} returned ${status} ${excerpt}`.trim();
     throw new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', detail, { isFinal });
   };
 }
 
-export type Operator = Pick<OperatorWriter & NodeWriter, 'operatorInvite' | 'operatorDelete' | 'listNodes' | 'pinUser'>;
+export type Operator = Pick<
+  OperatorWriter & NodeWriter,
+  'operatorInvite' | 'operatorResetLink' | 'operatorDelete' | 'listNodes' | 'pinUser'
+>;
 
 /** Connects on first use. @param cleanup closes the tunnel. */
 export function createOperator(environment: Environment, region: string, cleanup: AsyncDisposableStack): Operator {
@@ -116,6 +120,7 @@ export function createOperator(environment: Environment, region: string, cleanup
   };
   return {
     operatorInvite: (input) => call((writer) => writer.operatorInvite(input)),
+    operatorResetLink: (input) => call((writer) => writer.operatorResetLink(input)),
     operatorDelete: (input) => call((writer) => writer.operatorDelete(input)),
     listNodes: (input) => call((writer) => writer.listNodes(input)),
     pinUser: (input) => call((writer) => writer.pinUser(input)),
@@ -132,6 +137,7 @@ function boxOperator(environment: Environment): Operator {
   };
   return {
     operatorInvite: ({ email }) => run('accounts', 'invite', email),
+    operatorResetLink: ({ account }) => run('accounts', 'reset-link', account),
     operatorDelete: ({ account }) => run('accounts', 'delete', account, '--yes'),
     listNodes: async () => ({ outcome: 'listed', nodes: await run('nodes', 'list') }),
     pinUser: ({ email, node }) => run('users', 'pin', email, node),

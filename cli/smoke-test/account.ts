@@ -6,12 +6,12 @@ import { makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient, type Session } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import type { PublishedKey } from '../../app/domain/browserid/support-document.ts';
-import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { MINUTE_MS } from '../../app/platform/durations.ts';
 import type { SmokeTarget } from './access.ts';
 import { CheckError } from './checks.ts';
 
-export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
+/** What Firefox sends, whatever `app/` expects. */
+export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: 'https://identity.mozilla.com/apps/oldsync' };
 
 export function clientOf({ accountsUrl, fetch }: SmokeTarget): AccountsClient {
   return createAccountsClient({ url: accountsUrl, fetch, retriesMax: 0 });
@@ -45,7 +45,7 @@ export async function acceptInvitation(
 /** Returns the id of the Sync key, which holds the key's hash and the time of its last change. */
 export async function readSyncKeyId(client: AccountsClient, { sessionToken }: Session, kB: string): Promise<string> {
   const keyData = await client.scopedKeyData(sessionToken, FIREFOX_SYNC);
-  return deriveSyncKey({ kB, keysChangedAt: keyData[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 }).kid;
+  return deriveSyncKey({ kB, keysChangedAt: keyData[FIREFOX_SYNC.scope]?.keyRotationTimestamp ?? 0 }).kid;
 }
 
 export async function checkCertificate(client: AccountsClient, { sessionToken, uid }: Session): Promise<void> {

@@ -57,6 +57,15 @@ export async function checkSignInPage({ accountsUrl, fetch }: BrowserTarget): Pr
   for (const file of files.values()) await load(fetch, file);
 }
 
+/** Loads the page that a link opens. Errors omit the query, which holds the link's secrets. */
+export async function checkLinkPage({ accountsUrl, fetch }: BrowserTarget, link: string, page: string): Promise<void> {
+  const { origin, pathname } = new URL(link);
+  if (origin !== new URL(accountsUrl).origin) throw new Error(`the link leads to ${origin}, expected ${accountsUrl}`);
+  const [body = {}] = elementsOf(await load(fetch, { url: link, type: 'text/html' }), 'body');
+  if (body['data-page'] !== page)
+    throw new Error(`GET ${pathname} returned 200, but the page is "${body['data-page']}", expected "${page}"`);
+}
+
 /** @throws Error unless this is a sign-in page for `accountsUrl`, with a script and a style sheet from that origin. */
 function filesOf(html: string, accountsUrl: string, path: string): readonly Resource[] {
   const invalid = (problem: string) => new Error(`GET ${path} returned 200, but the page ${problem}`);

@@ -23,7 +23,7 @@ export class CheckError extends Error {
   }
 }
 
-interface Checklist<Name extends string> {
+export interface Checklist<Name extends string> {
   readonly checks: readonly Check<Name>[];
   /** @returns a getter of the result. If this check did not pass, the getter skips the check that calls it. */
   check<Result>(name: Name, run: () => Promise<Result>): Promise<() => Result>;

@@ -1,28 +1,59 @@
 /** A test account that one release creates, and that the next release must still serve. Each function makes one attempt. */
 
-import { hash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import type { Session } from '../../app/client/client.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type SmokeTarget, withTarget } from './access.ts';
 import { acceptInvitation, clientOf, FIREFOX_SYNC, invite, readSyncKeyId } from './account.ts';
-import { CheckError, type Checks, createChecklist } from './checks.ts';
+import type { Authenticator } from './authenticator.ts';
+import { CheckError, type Checklist, type Checks, createChecklist } from './checks.ts';
+import {
+  checkEmailedPages,
+  createResetLink,
+  type HeldLink,
+  holdResetLink,
+  openHeldLink,
+  openNewLink,
+} from './links.ts';
+import { createRefreshToken, DESKTOP, RELEASED_CLIENTS, refresh } from './oauth.ts';
+import {
+  addAuthenticator,
+  checkRecoveryKey,
+  passAuthenticator,
+  passBackupCode,
+  type RecoveryKey,
+  requireSecurityFeatures,
+} from './security.ts';
 import { checkSyncToken, checkSyncUploads, connectToStorage, requestToken } from './sync.ts';
 
 /** All regions use the same account. */
 const ACCOUNT_NAME = 'existing-user';
 const RECORD_PATH = '/storage/smoke/existing-user';
 
-/** What the user's device holds. It stays in memory. A field is absent if the old release could not provide it. */
+/**
+ * What the user holds. It stays in memory, and each check notes in it which codes are used up. A field is absent if the
+ * old release could not provide it.
+ */
 export interface ExistingUser {
   readonly password: string;
   readonly sessionToken: string;
-  refreshToken?: string;
+  /** By client id. */
+  readonly refreshTokens: Record<string, string>;
+  authenticator?: Authenticator;
+  backupCodes?: string[];
+  recoveryKey?: RecoveryKey;
+  resetLink?: HeldLink;
   keyId?: string;
   /** The user's URL on a storage node, which ends with the Sync uid. */
   syncEndpoint?: string;
   recordPayload?: string;
 }
+
+/** `before`: the old release has not been replaced yet. */
+export type Stage = 'before' | 'after';
+
+type UserChecklist = Checklist<`existing user's ${string}`>;
 
 export interface Creation {
   readonly user: ExistingUser | undefined;
@@ -33,15 +64,15 @@ export interface Creation {
 export interface ExistingUserService {
   create(environment: Environment, region: string): Promise<Creation>;
   /** Omits the checks for which `user` lacks a field. */
-  check(environment: Environment, region: string, user: ExistingUser): Promise<Checks>;
+  check(environment: Environment, region: string, user: ExistingUser, stage: Stage): Promise<Checks>;
   /** Succeeds if there is no such account. */
   delete(environment: Environment, region: string): Promise<unknown>;
 }
 
 export const existingUser: ExistingUserService = {
   create: (environment, region) => withTarget(environment, { region, accountName: ACCOUNT_NAME }, createExistingUser),
-  check: (environment, region, user) =>
-    withTarget(environment, { region, accountName: ACCOUNT_NAME }, (target) => checkExistingUser(target, user)),
+  check: (environment, region, user, stage) =>
+    withTarget(environment, { region, accountName: ACCOUNT_NAME }, (target) => checkExistingUser(target, user, stage)),
   delete: (environment, region) =>
     withTarget(environment, { region, accountName: ACCOUNT_NAME }, ({ operator, email }) =>
       operator.operatorDelete({ account: email }),
@@ -57,16 +88,35 @@ export async function createExistingUser(target: SmokeTarget): Promise<Creation>
   });
   if (checks[0]?.verdict !== 'passed') return { user: undefined, checks };
   const { password, session } = account();
-  const user: ExistingUser = { password, sessionToken: session.sessionToken };
-  await check('refresh token', async () => {
-    user.refreshToken = await createRefreshToken(target, session);
+  const user: ExistingUser = { password, sessionToken: session.sessionToken, refreshTokens: {} };
+  const key = await check('key', async () => {
+    const fetched = await fetchKey(target, session);
+    user.keyId = fetched.keyId;
+    return fetched;
   });
-  const keyId = await check('key', async () => {
-    user.keyId = await fetchKeyId(target, session);
-    return user.keyId;
+  await check('recovery key', async () => {
+    await requireSecurityFeatures(target, session);
+    const { kB } = key();
+    user.recoveryKey = { key: await client.createRecoveryKey(session.sessionToken, { kB }), kB };
+  });
+  const requireAuthenticator = await check('authenticator', async () => {
+    await requireSecurityFeatures(target, session);
+    user.authenticator = await addAuthenticator(target, session);
+  });
+  await check('backup codes', async () => {
+    requireAuthenticator();
+    user.backupCodes = await client.replaceBackupCodes(session.sessionToken);
+  });
+  for (const oauthClient of RELEASED_CLIENTS) {
+    await check(`refresh token for ${oauthClient.name}`, async () => {
+      user.refreshTokens[oauthClient.clientId] = await createRefreshToken(target, session, oauthClient);
+    });
+  }
+  await check('reset link', async () => {
+    user.resetLink = await holdResetLink(target);
   });
   const syncToken = await check('Sync uid', async () => {
-    const credentials = { keyId: keyId(), accessToken: await createAccessToken(target, user) };
+    const credentials = { keyId: key().keyId, accessToken: await createAccessToken(target, user) };
     const token = await checkSyncToken(target, session.uid, credentials);
     user.syncEndpoint = token.api_endpoint;
     return token;
@@ -79,30 +129,94 @@ export async function createExistingUser(target: SmokeTarget): Promise<Creation>
   return { user, checks };
 }
 
-/** Gets new access and Sync tokens each time, because a deploy can outlast them. */
-export async function checkExistingUser(target: SmokeTarget, user: ExistingUser): Promise<Checks> {
-  const { password, refreshToken, keyId, syncEndpoint, recordPayload } = user;
-  const client = clientOf(target);
-  const { check, checks } = createChecklist<`existing user's ${string}`>();
-  const requireSession = await check("existing user's session", () => client.sessionStatus(user.sessionToken));
-  let refreshedToken: string | undefined;
-  if (refreshToken !== undefined) {
-    const grant = { grant_type: 'refresh_token', refresh_token: refreshToken, scope: FIREFOX_SYNC.scope };
-    await check("existing user's refresh token", async () => {
-      refreshedToken = await requestOauthToken(target, grant, 'access_token');
+export async function checkExistingUser(target: SmokeTarget, user: ExistingUser, stage: Stage): Promise<Checks> {
+  const { check, checks }: UserChecklist = createChecklist();
+  const session = await checkSignIn(target, user, check);
+  const accessTokens = new Map<string, string>();
+  for (const oauthClient of RELEASED_CLIENTS) {
+    const refreshToken = user.refreshTokens[oauthClient.clientId];
+    if (refreshToken === undefined) continue;
+    await check(`existing user's refresh token for ${oauthClient.name}`, async () => {
+      accessTokens.set(oauthClient.clientId, await refresh(target, refreshToken, oauthClient));
     });
   }
-  const newSession = await check("existing user's password", () => {
+  await checkRecovery(target, user, { check, session, stage });
+  await checkSync(target, user, { check, refreshedToken: accessTokens.get(DESKTOP.clientId) });
+  return checks;
+}
+
+/** @returns a getter of the new session */
+async function checkSignIn(
+  target: SmokeTarget,
+  { sessionToken, password, authenticator, keyId, refreshTokens }: ExistingUser,
+  check: UserChecklist['check'],
+): Promise<() => Session> {
+  const client = clientOf(target);
+  const requireSession = await check("existing user's session", () => client.sessionStatus(sessionToken));
+  const login = await check("existing user's password", () => {
     // The password gets one attempt, so the session must first show that the account has reached this region.
     requireSession();
     return client.login({ email: target.email, password, keys: true });
   });
-  if (keyId === undefined) return checks;
-  await check("existing user's key", async () => {
-    if ((await fetchKeyId(target, newSession())) !== keyId)
-      throw new CheckError('failed', 'the password now gives another Sync key', { isFinal: true });
+  let session = login;
+  if (authenticator !== undefined)
+    session = await check("existing user's authenticator", async () => {
+      await passAuthenticator(target, login(), authenticator);
+      return login();
+    });
+  if (keyId !== undefined)
+    await check("existing user's key", async () => {
+      if ((await fetchKey(target, session())).keyId !== keyId)
+        throw new CheckError('failed', 'the password now gives another Sync key', { isFinal: true });
+    });
+  if (DESKTOP.clientId in refreshTokens)
+    await check("existing user's new authorization code", () => createRefreshToken(target, session(), DESKTOP));
+  return session;
+}
+
+interface RecoveryOptions {
+  readonly check: UserChecklist['check'];
+  readonly session: () => Session;
+  readonly stage: Stage;
+}
+
+/** Goes through a password reset up to its last step. */
+async function checkRecovery(
+  target: SmokeTarget,
+  { resetLink, authenticator, backupCodes, recoveryKey }: ExistingUser,
+  { check, session, stage }: RecoveryOptions,
+): Promise<void> {
+  if (resetLink !== undefined) {
+    await check("existing user's old reset link", () => openHeldLink(target, resetLink, stage === 'after'));
+    await check("existing user's old email links", () => checkEmailedPages(target, resetLink.url));
+  }
+  const opened = await check("existing user's new reset link", async () => {
+    const url = await createResetLink(target);
+    return { url, accountResetToken: await openNewLink(target, url) };
   });
-  if (syncEndpoint === undefined) return checks;
+  await check("existing user's new email links", () => checkEmailedPages(target, opened().url));
+  let reset = opened;
+  if (backupCodes !== undefined)
+    reset = await check("existing user's backup code", async () => {
+      await passBackupCode(target, { backupCodes, accountResetToken: opened().accountResetToken, session });
+      return opened();
+    });
+  if (recoveryKey === undefined) return;
+  await check("existing user's recovery key", () => {
+    if (authenticator !== undefined && backupCodes === undefined)
+      throw new CheckError('skipped', 'needs a backup code');
+    return checkRecoveryKey(target, reset().accountResetToken, recoveryKey);
+  });
+}
+
+/** Gets new access and Sync tokens each time, because a deploy can outlast them. */
+async function checkSync(
+  target: SmokeTarget,
+  user: ExistingUser,
+  { check, refreshedToken }: { readonly check: UserChecklist['check']; readonly refreshedToken: string | undefined },
+): Promise<void> {
+  const { keyId, syncEndpoint, recordPayload } = user;
+  if (keyId === undefined || syncEndpoint === undefined) return;
   const syncToken = await check("existing user's Sync uid", async () => {
     const accessToken = refreshedToken ?? (await createAccessToken(target, user));
     // This sends the old key's id. A wrong key could get a new uid, which no rollback undoes.
@@ -110,7 +224,7 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
     if (token.api_endpoint !== syncEndpoint) throw await explainMove(target, syncEndpoint, token.api_endpoint);
     return token;
   });
-  if (recordPayload === undefined) return checks;
+  if (recordPayload === undefined) return;
   // The record is on the user's own node, whichever region is tested.
   const home = { ...target, storageUrl: new URL(syncEndpoint).origin, otherStorageUrl: undefined };
   await check("existing user's record", async () => {
@@ -119,7 +233,6 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser)
       throw new Error(`GET ${RECORD_PATH} returned 200, but not the record that was stored`);
   });
   await check("existing user's upload", () => checkSyncUploads(home, syncToken()));
-  return checks;
 }
 
 /** A move off a node that an operator has closed or removed is not the release's fault. */
@@ -132,41 +245,15 @@ async function explainMove({ operator }: SmokeTarget, oldEndpoint: string, newEn
   return isStillOpen ? failure : new CheckError('skipped', `an operator has moved the users of ${origin}`);
 }
 
-async function fetchKeyId(target: SmokeTarget, session: Session): Promise<string> {
+async function fetchKey(
+  target: SmokeTarget,
+  session: Session,
+): Promise<{ readonly kB: string; readonly keyId: string }> {
   const client = clientOf(target);
   const { kB } = await client.fetchKeys({ keyFetchToken: '', ...session });
-  return readSyncKeyId(client, session, kB);
+  return { kB, keyId: await readSyncKeyId(client, session, kB) };
 }
 
 async function createAccessToken(target: SmokeTarget, { sessionToken }: ExistingUser): Promise<string> {
   return (await clientOf(target).accessToken(sessionToken, FIREFOX_SYNC)).access_token;
-}
-
-/** Redeems an authorization code, as Firefox does at sign-in. */
-async function createRefreshToken(target: SmokeTarget, { sessionToken }: Session): Promise<string> {
-  const verifier = randomBytes(32).toString('base64url');
-  const { code } = await clientOf(target).authorize(sessionToken, {
-    client_id: FIREFOX_SYNC.clientId,
-    scope: FIREFOX_SYNC.scope,
-    state: 'smoke-test',
-    access_type: 'offline',
-    code_challenge: hash('sha256', verifier, 'base64url'),
-    code_challenge_method: 'S256',
-  });
-  return requestOauthToken(target, { code, code_verifier: verifier }, 'refresh_token');
-}
-
-async function requestOauthToken(
-  { accountsUrl, fetch }: SmokeTarget,
-  grant: object,
-  field: 'access_token' | 'refresh_token',
-): Promise<string> {
-  const response = await fetch(`${accountsUrl}/v1/oauth/token`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ client_id: FIREFOX_SYNC.clientId, ...grant }),
-  });
-  const token: unknown = Object(await response.json())[field];
-  if (typeof token !== 'string') throw new Error(`POST /v1/oauth/token returned 200, but no ${field}`);
-  return token;
 }

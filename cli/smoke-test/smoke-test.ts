@@ -12,7 +12,7 @@ import {
   invite,
   readSyncKeyId,
 } from './account.ts';
-import { checkDiscovery, checkSignInPage } from './browser.ts';
+import { checkDiscovery, checkLinkPage, checkSignInPage } from './browser.ts';
 import { type Check, createChecklist } from './checks.ts';
 import { checkSyncRecord, checkSyncToken, checkSyncUploads } from './sync.ts';
 
@@ -22,6 +22,7 @@ export const SMOKE_CHECKS = [
   'discovery',
   'sign-in page',
   'create account',
+  'invitation link',
   'sign in',
   'keys',
   'certificate',
@@ -60,13 +61,14 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   await check('discovery', () => checkDiscovery(target));
   await check('sign-in page', () => checkSignInPage(target));
   let leftoverUid: string | undefined;
-  const user = await check('create account', async () => {
+  const account = await check('create account', async () => {
     const { uid, link } = await invite(target);
     leftoverUid = uid;
     const { password } = await acceptInvitation(client, { email, link });
-    return { email, password };
+    return { link, user: { email, password } };
   });
-  const session = await check('sign in', () => client.login({ ...user(), keys: true }));
+  await check('invitation link', () => checkLinkPage(target, account().link, 'reset'));
+  const session = await check('sign in', () => client.login({ ...account().user, keys: true }));
   const keys = await check('keys', () => client.fetchKeys({ keyFetchToken: '', ...session() }));
   await check('certificate', () => checkCertificate(client, session()));
   const oauth = await check('OAuth token', () => client.accessToken(session().sessionToken, FIREFOX_SYNC));
@@ -80,7 +82,7 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   await check('Sync record', () => checkSyncRecord(target, syncToken()));
   await check('Sync uploads', () => checkSyncUploads(target, syncToken()));
   await check('delete account', async () => {
-    await client.destroyAccount(user());
+    await client.destroyAccount(account().user);
     leftoverUid = undefined;
   });
   // If this fails too, the next run deletes the account.

@@ -1,18 +1,10 @@
 /** Runs the smoke test and `--environment dev` against a real production box with closed sign-up, behind a TLS proxy. */
 
-import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { request } from 'node:http';
-import { createServer } from 'node:https';
-import { join } from 'node:path';
-import tls from 'node:tls';
+import { createHash, randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { getGlobalDispatcher } from 'undici';
-import { findPorts } from '../../app/box/network/ports.ts';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
-import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import { checkedFetch, type Operator, type SmokeTarget } from '../../cli/smoke-test/access.ts';
 import { checkDiscovery, checkSignInPage } from '../../cli/smoke-test/browser.ts';
 import type { Checks } from '../../cli/smoke-test/checks.ts';
@@ -27,9 +19,10 @@ import { type Environment, environmentSchema } from '../../regions/schema.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import { startBox } from '../../tools/rigs/box.ts';
 import { dev } from '../fixtures/regions/dev.ts';
+import { type Fault, startBoxProxy } from '../support/cli/box-proxy.ts';
+import { EXISTING_USER_CHECKS } from '../support/cli/existing-user-checks.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { startSsmAccount } from '../support/cli/ssm-account.ts';
-import { tempDir } from '../support/temp-dir.ts';
 
 jest.setTimeout(300_000);
 const cleanup = new AsyncDisposableStack();
@@ -37,42 +30,22 @@ let aws: Awaited<ReturnType<typeof startSsmAccount>>;
 let environment: Environment;
 let url: string;
 /** The proxy's own responses, by path or by method and path. */
-let faults: Record<string, readonly [status: number, body: string, type?: string]> = {};
+let faults: Record<string, Fault> = {};
 let requests: string[] = [];
+let email = 'smoke@example.org';
 
 beforeAll(async () => {
-  const ports = await findPorts({ proxy: 0, accounts: 0, tokens: 0, storage: 0 });
-  const host = `127.0.0.1:${ports.proxy}`;
-  url = `https://${host}`;
-  environment = { ...environmentSchema.parse(dev), accountsName: host, tokensName: host };
-  aws = await startSsmAccount(dev.account, cleanup);
-  const ca = await createCa('test', Date.now());
-  process.env['NODE_EXTRA_CA_CERTS'] = join(tempDir(), 'ca.pem');
-  writeFileSync(process.env['NODE_EXTRA_CA_CERTS'], ca.certificatePem);
-  cleanup.adopt(tls.getCACertificates(), tls.setDefaultCACertificates);
-  tls.setDefaultCACertificates([ca.certificatePem]);
-  const issued = await createNodeCertificate(ca, { address: '127.0.0.1', domainNames: ['localhost'] }, Date.now());
-  const proxy = createServer({ cert: issued.certificatePem, key: issued.privateKeyPem }, (incoming, reply) => {
-    const { method, url: path = '' } = incoming;
+  const proxy = await startBoxProxy(cleanup, (method, path) => {
     const route = path.replace(/^\/1\.5\/\d+/, '/1.5/UID');
     requests.push(`${method} ${route}`);
     const [routePath = ''] = route.split('?');
-    const fault = faults[`${method} ${routePath}`] ?? faults[routePath];
-    if (fault !== undefined)
-      return void reply.writeHead(fault[0], { 'content-type': fault[2] ?? 'text/plain' }).end(fault[1]);
-    const port = { '/1.0/': ports.tokens, '/1.5/': ports.storage }[path.slice(0, 5)] ?? ports.accounts;
-    const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' };
-    const outgoing = request({ host: '127.0.0.1', port, method, path, headers }, (response) =>
-      response.pipe(reply.writeHead(response.statusCode ?? 502, response.headers)),
-    );
-    incoming.pipe(outgoing).on('error', () => reply.destroy());
+    return faults[`${method} ${routePath}`] ?? faults[routePath];
   });
-  // The forwarded `Keep-Alive` header promises more than Node's default.
-  proxy.keepAliveTimeout = 0;
-  await once(proxy.listen(ports.proxy, '127.0.0.1'), 'listening');
-  cleanup.defer(() => proxy.close().closeAllConnections());
-  const options = `--production --no-mail --sign-up closed --processes 1 --url ${url} --port ${ports.accounts} --token-port ${ports.tokens} --storage-port ${ports.storage}`;
-  const box = await startBox({ isInMemory: true, parameters: options.split(' ') });
+  url = proxy.url;
+  const { host } = new URL(url);
+  environment = { ...environmentSchema.parse(dev), accountsName: host, tokensName: host };
+  aws = await startSsmAccount(dev.account, cleanup);
+  const box = await startBox({ isInMemory: true, parameters: proxy.boxParameters });
   cleanup.defer(async () => void (await box.stop()));
   aws.dataFolder = box.dataFolder;
 });
@@ -87,7 +60,7 @@ afterAll(() => cleanup.disposeAsync());
 const withBox = <Result>(use: (target: SmokeTarget) => Promise<Result>) =>
   withDbwriters({ data: aws.dataFolder }, (operator) => {
     const urls = { accountsUrl: url, tokensUrl: url, storageUrl: url };
-    return use({ ...urls, email: 'smoke@example.org', fetch: checkedFetch(getGlobalDispatcher()), operator });
+    return use({ ...urls, email, fetch: checkedFetch(getGlobalDispatcher()), operator });
   });
 const run = (overrides: Partial<Operator> = {}, storageUrl = url) =>
   withBox((target) => runSmokeChecks({ ...target, storageUrl, operator: { ...target.operator, ...overrides } }));
@@ -267,18 +240,19 @@ describe('an existing user', () => {
   const RECORD = 'GET /1.5/UID/storage/smoke/existing-user';
   const create = async () => (await withBox(createExistingUser)).user as ExistingUser;
   const problemsOf = async (user: ExistingUser) =>
-    notPassed({ checks: await withBox((target) => checkExistingUser(target, user)) });
+    notPassed({ checks: await withBox((target) => checkExistingUser(target, user, 'after')) });
   const nodes = (...args: string[]) => piclIdp(['nodes', ...args, '--data', aws.dataFolder]);
+  // An address gets 100 authorization codes in 15 minutes. That is enough for ten deploys, but not for all these tests.
+  beforeEach(() => {
+    email = `${randomUUID()}@example.org`;
+  });
 
   test('replaces a leftover one, outlives a smoke test, and is deleted by the operator', async () => {
     await existingUser.create(environment, 'us-east-1');
     const { user } = await existingUser.create(environment, 'us-east-1');
     await runSmokeTest(environment, 'us-east-1');
-    expect(await existingUser.check(environment, 'us-east-1', user as ExistingUser)).toEqual(
-      ['session', 'refresh token', 'password', 'key', 'Sync uid', 'record', 'upload'].map((name) => ({
-        name: `existing user's ${name}`,
-        verdict: 'passed',
-      })),
+    expect(await existingUser.check(environment, 'us-east-1', user as ExistingUser, 'after')).toEqual(
+      EXISTING_USER_CHECKS.map((name) => ({ name: `existing user's ${name}`, verdict: 'passed' })),
     );
     expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'changed' });
     expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'unknown-account' });
@@ -286,11 +260,13 @@ describe('an existing user', () => {
 
   test.each([
     ['session', { sessionToken: '0'.repeat(64) }, 'returned 401'],
-    ['refresh token', { refreshToken: '0'.repeat(64) }, 'POST /v1/oauth/token returned 40'],
+    ['refresh token for Thunderbird', { refreshTokens: { '8269bacd7bbc7f80': '0'.repeat(64) } }, 'returned 401'],
+    ['backup code', { backupCodes: ['AAAAAAAAAAAA'] }, '"errno":156'],
+    ['recovery key', { recoveryKey: { key: 'A'.repeat(32), kB: '' } }, 'POST /v1/recoveryKey/data returned 400'],
     ['key', { keyId: '1-AAAAAAAAAAAAAAAAAAAAAA' }, 'another Sync key'],
     ['record', { recordPayload: 'other' }, 'not the record that was stored'],
   ])('fails if the service has another %s', async (name, change, detail) => {
-    const [first] = await problemsOf({ ...(await create()), ...change });
+    const [first] = await problemsOf({ ...(await create()), ...change } as ExistingUser);
     expect(first).toMatchObject({ name: `existing user's ${name}`, verdict: 'failed' });
     expect(first?.detail).toContain(detail);
   });
@@ -298,6 +274,8 @@ describe('an existing user', () => {
   test.each([
     ['record', RECORD],
     ['upload', 'POST /1.5/UID/storage/tabs'],
+    ['old reset link', '/v1/password/forgot/status'],
+    ['new authorization code', '/v1/oauth/authorization'],
   ])('fails if the %s gets 404', async (name, route) => {
     const user = await create();
     faults = { [route]: [404, ''] };
@@ -307,9 +285,9 @@ describe('an existing user', () => {
   test("is checked on its own node from the other node's region", async () => {
     const user = await create();
     const urls = { storageUrl: 'https://127.0.0.1:1', otherStorageUrl: url };
-    expect(notPassed({ checks: await withBox((target) => checkExistingUser({ ...target, ...urls }, user)) })).toEqual(
-      [],
-    );
+    expect(
+      notPassed({ checks: await withBox((target) => checkExistingUser({ ...target, ...urls }, user, 'after')) }),
+    ).toEqual([]);
   });
 
   test('is not blocked by four releases in a row that reject the password', async () => {
@@ -317,10 +295,81 @@ describe('an existing user', () => {
       const user = await create();
       expect(await problemsOf({ ...user, password: 'wrong' })).toMatchObject([
         { verdict: 'failed', isFinal: true, detail: expect.stringContaining('"errno":103') },
-        { name: "existing user's key", verdict: 'skipped' },
+        ...['authenticator', 'key', 'new authorization code'].map((name) => ({
+          name: `existing user's ${name}`,
+          verdict: 'skipped',
+        })),
       ]);
       expect(await problemsOf(user)).toEqual([]);
     }
+  });
+
+  test('is not blocked by six releases in a row that reject its codes', async () => {
+    for (let release = 0; release < 6; release += 1) {
+      const user = await create();
+      const wrong = { ...user, authenticator: { secret: 'A'.repeat(32), lastStep: 0 }, backupCodes: ['AAAAAAAAAAAA'] };
+      expect((await problemsOf(wrong)).filter(({ verdict }) => verdict !== 'skipped')).toMatchObject([
+        { name: "existing user's authenticator", verdict: 'failed', isFinal: true },
+        { name: "existing user's backup code", verdict: 'failed', isFinal: true },
+      ]);
+      expect(await problemsOf(user)).toEqual([]);
+    }
+  });
+
+  test("outlasts its backup codes and its old link's tries, and is never reset", async () => {
+    const user = await create();
+    user.backupCodes?.splice(2);
+    for (let check = 0; check < 4; check += 1) expect(await problemsOf(user)).toEqual([]);
+    expect(user.backupCodes).toHaveLength(6);
+    expect(requests.filter((sent) => sent.startsWith('POST /v1/account/reset'))).toHaveLength(1);
+    expect(requests.filter((sent) => sent.endsWith('verify_code?keep=true'))).toHaveLength(3);
+  });
+
+  test('fails if the recovery data holds another key', async () => {
+    const user = await create();
+    faults = { '/v1/recoveryKey/data': [200, JSON.stringify({ recoveryData: '0'.repeat(64) })] };
+    expect(await problemsOf(user)).toMatchObject([{ detail: expect.stringContaining('holds another key') }]);
+  });
+
+  test('fails if a page that emails link to is another one', async () => {
+    const user = await create();
+    faults = { '/pages/v1/verify_email': [200, '<body data-page="account">', 'text/html'] };
+    const detail = 'GET /pages/v1/verify_email returned 200, but the page is "account", expected "verify"';
+    expect(await problemsOf(user)).toEqual([
+      { name: "existing user's old email links", verdict: 'failed', detail },
+      { name: "existing user's new email links", verdict: 'failed', detail },
+    ]);
+  });
+
+  test('skips an expired link, but still needs its page', async () => {
+    const user = await create();
+    const expired = { ...user, resetLink: { url: user.resetLink?.url ?? '', expiresAt: Date.now() } };
+    const name = "existing user's old reset link";
+    expect(await problemsOf(expired)).toEqual([
+      { name, verdict: 'skipped', detail: 'the link has expired, so only its page was loaded' },
+    ]);
+    faults = { '/pages/v1/complete_reset_password': [404, ''] };
+    expect(await problemsOf(expired)).toEqual(
+      expect.arrayContaining(
+        [name, "existing user's new reset link"].map((name) => ({
+          name,
+          verdict: 'failed',
+          detail: 'GET /pages/v1/complete_reset_password returned 404',
+        })),
+      ),
+    );
+  });
+
+  test('lacks only the second factor and the recovery key if they are not enabled', async () => {
+    faults = { '/v1/account/security': [200, '{"isEnabled":false}'] };
+    const creation = await withBox(createExistingUser);
+    const skipped = { verdict: 'skipped', detail: 'second factors and recovery keys are not enabled' };
+    expect(notPassed(creation)).toEqual([
+      { name: 'recovery key', ...skipped },
+      { name: 'authenticator', ...skipped },
+      { name: 'backup codes', verdict: 'skipped', detail: 'needs the check "authenticator"' },
+    ]);
+    expect(await problemsOf(creation.user as ExistingUser)).toEqual([]);
   });
 
   test('is created completely by a release whose sign-in is broken', async () => {

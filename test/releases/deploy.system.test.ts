@@ -3,13 +3,16 @@
  * it uses real scrypt.
  */
 
-import { afterAll, beforeAll, describe, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { getGlobalDispatcher } from 'undici';
+import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { checkedFetch } from '../../cli/smoke-test/access.ts';
 import { checkDiscovery, checkSignInPage } from '../../cli/smoke-test/browser.ts';
+import { checkExistingUser, createExistingUser, type ExistingUser } from '../../cli/smoke-test/existing-user.ts';
 import { bearerFetch } from '../support/bearer-fetch.ts';
+import { EXISTING_USER_CHECKS } from '../support/cli/existing-user-checks.ts';
 import { runAccountLifecycle } from './account-lifecycle.ts';
-import { RELEASES } from './released.ts';
+import { hasSecurity, RELEASES } from './released.ts';
 import { type Services, type Side, startServices } from './services.ts';
 
 const STEP_MS = 120_000;
@@ -40,6 +43,40 @@ describe.each(DEPLOYS)('mixed services ($title)', ({ release, front }) => {
       await checkDiscovery(target);
       await checkSignInPage(target);
     });
+
+  // The releases without account security have no invitations either, so a deploy creates no existing user on them.
+  if (hasSecurity(release))
+    test(
+      "give a deploy's existing user every credential, and pass its checks repeatedly",
+      () =>
+        withDbwriters(services.operatorTarget, async (operator) => {
+          const urls = { accountsUrl: services.accountsUrl, tokensUrl: services.tokensOrigin, storageUrl: undefined };
+          const target = {
+            ...urls,
+            email: 'existing@example.org',
+            fetch: checkedFetch(getGlobalDispatcher()),
+            operator,
+          };
+          const { user, checks } = await createExistingUser(target);
+          // No storage service runs here.
+          const SYNC_CHECKS = /Sync uid|record|upload/;
+          expect(checks.filter(({ name, verdict }) => verdict !== 'passed' && !SYNC_CHECKS.test(name))).toEqual([]);
+          const check = async () =>
+            (await checkExistingUser(target, user as ExistingUser, 'after')).filter(
+              ({ name }) => !SYNC_CHECKS.test(name),
+            );
+          const passed = EXISTING_USER_CHECKS.filter((name) => !SYNC_CHECKS.test(name)).map((name) => ({
+            name: `existing user's ${name}`,
+            verdict: 'passed',
+          }));
+          expect(await check()).toEqual(passed);
+          const usesUpLinks = release === '20e5f06' && front === 'today';
+          expect((await check()).filter(({ verdict }) => verdict !== 'passed')).toMatchObject(
+            usesUpLinks ? [{ name: "existing user's old reset link", verdict: 'skipped' }] : [],
+          );
+        }),
+      STEP_MS,
+    );
 
   // The released webheads do not support bearer authentication.
   if (front === 'today')

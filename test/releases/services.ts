@@ -7,6 +7,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { findPorts } from '../../app/box/network/ports.ts';
 import type { Role } from '../../app/box/plan/roles.ts';
 import { forkRole } from '../../app/box/processes/role-process.ts';
+import type { TargetOptions } from '../../app/cli/dbwriter-target.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
@@ -29,6 +30,8 @@ export interface Services {
   readonly tokensOrigin: string;
   /** The token server URLs of both releases. */
   readonly tokenServers: readonly string[];
+  /** How operator commands reach the dbwriter. */
+  readonly operatorTarget: TargetOptions;
   stop(): Promise<void>;
 }
 
@@ -96,6 +99,11 @@ export async function startServices({ release, front }: { release: string; front
     mailUrl: url(ports.mailHttp),
     tokensOrigin: url(ports.tokenserver),
     tokenServers: [url(ports.tokenserver), url(otherTokenserver)],
+    operatorTarget: {
+      data: join(parent, 'data'),
+      dbwriter: url(ports.dbwriter),
+      operatorSecret: `file:${join(parent, 'data/secrets/operator-dbwriter.json')}`,
+    },
     stop,
   };
 }

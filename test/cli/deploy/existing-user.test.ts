@@ -30,6 +30,7 @@ function deployWith({
 }) {
   type Region = (typeof REGIONS)[number];
   const calls: string[] = [];
+  const stages: string[] = [];
   const results = { east, west };
   const smokeChecksOf = (region: Region) => ['create account', 'sign in'].map((name) => ({ ...smoke[region], name }));
   let now = 0;
@@ -41,7 +42,8 @@ function deployWith({
         calls.push(`create ${region}`);
         return creation;
       },
-      check: async (_: unknown, region: Region) => {
+      check: async (_: unknown, region: Region, _user: unknown, stage: string) => {
+        stages.push(stage);
         calls.push(`check ${region}`);
         return [results[region].length > 1 ? results[region].shift() : results[region][0]];
       },
@@ -78,13 +80,14 @@ function deployWith({
     await deleteExistingUser(context, survey.deployed);
     return describeUnchecked();
   };
-  return { calls, run };
+  return { calls, stages, run };
 }
 
 test('each region is checked before and after a good release', async () => {
-  const { calls, run } = deployWith({});
+  const { calls, stages, run } = deployWith({});
   expect(await run()).toBeUndefined();
   expect(calls).toEqual(['create east', 'check east', 'check west', 'check east', 'check west', 'delete east']);
+  expect(stages).toEqual(['before', 'before', 'after', 'after']);
 });
 
 test.each([

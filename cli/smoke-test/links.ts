@@ -1,0 +1,75 @@
+/** Gets and opens the existing user's password reset links, without setting a password. */
+
+import { explain } from '../../app/platform/explain.ts';
+import type { SmokeTarget } from './access.ts';
+import { clientOf } from './account.ts';
+import { checkLinkPage } from './browser.ts';
+import { CheckError } from './checks.ts';
+
+/** A link that is about to expire could do so between two requests, each of which may take 30 s. */
+const EXPIRY_MARGIN_MS = 120_000;
+
+/** The pages that other emails link to, by their URL relative to a reset link. Only the mailbox gets those links. */
+export const EMAILED_PAGES = {
+  verify_email: 'verify',
+  complete_unlock_account: 'unlock',
+  '../reset_password': 'forgot',
+  '../': 'account',
+} as const;
+
+export interface HeldLink {
+  readonly url: string;
+  /** By this host's clock. */
+  readonly expiresAt: number;
+  isUsedUp?: boolean;
+}
+
+export async function createResetLink({ operator, email }: SmokeTarget): Promise<string> {
+  const result = await operator.operatorResetLink({ account: email });
+  if (result.outcome !== 'link') throw new Error(`cannot get a reset link for ${email} (${result.outcome})`);
+  return result.link;
+}
+
+export async function holdResetLink(target: SmokeTarget): Promise<HeldLink> {
+  const url = await createResetLink(target);
+  const { ttl } = await clientOf(target).forgotStatus(secretsOf(url).token);
+  return { url, expiresAt: Date.now() + ttl * 1000 };
+}
+
+export async function checkEmailedPages(target: SmokeTarget, resetLink: string): Promise<void> {
+  for (const [path, page] of Object.entries(EMAILED_PAGES))
+    await checkLinkPage(target, new URL(path, resetLink).href, page);
+}
+
+/** @returns a token for a password reset */
+export async function openNewLink(target: SmokeTarget, url: string): Promise<string> {
+  await checkLinkPage(target, url, 'reset');
+  const { token, code } = secretsOf(url);
+  return clientOf(target).verifyForgotCode(token, code);
+}
+
+/**
+ * Loads the link's page, and checks its token. Its code can be sent only three times without using up the link.
+ * @param sendsCode false saves those tries for later
+ */
+export async function openHeldLink(target: SmokeTarget, link: HeldLink, sendsCode: boolean): Promise<void> {
+  await checkLinkPage(target, link.url, 'reset');
+  if (Date.now() > link.expiresAt - EXPIRY_MARGIN_MS)
+    throw new CheckError('skipped', 'the link has expired, so only its page was loaded');
+  if (link.isUsedUp) throw new CheckError('skipped', 'this release accepts a link once, so only its page was loaded');
+  const client = clientOf(target);
+  const { token, code } = secretsOf(link.url);
+  const { tries } = await client.forgotStatus(token);
+  if (!sendsCode || tries === 0) return;
+  await client.startReset(token, code, { keep: true });
+  // A rollback can restore a release that ignores `keep`.
+  link.isUsedUp = await client.forgotStatus(token).then(
+    () => false,
+    (error: unknown) => explain(error).includes('returned 401'),
+  );
+}
+
+function secretsOf(link: string): { readonly token: string; readonly code: string } {
+  const { token = '', code = '' } = Object.fromEntries(new URL(link).searchParams);
+  return { token, code };
+}
