@@ -127,7 +127,7 @@ const PART_EXCEPTIONS = {
       'test/e2e/{firefox,pages}/password-history.system.test.ts',
       'test/e2e/logs/**',
       'test/e2e/pages/{connect,pairing,states}.system.test.ts',
-      'test/releases/{deploy,firefox,password-history}.system.test.ts',
+      'test/releases/{deploy,firefox,gate,password-history}.system.test.ts',
       'test/tools/**',
     ],
   },

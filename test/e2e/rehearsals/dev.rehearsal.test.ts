@@ -1,6 +1,6 @@
 /**
  * Boots the single dev instance from its templates, and tests DNS, certificates and data retention across a
- * replacement, a release and a rollback, and the rejection of releases that lock out browsers or existing users.
+ * replacement, a release and a rollback, and the rejection of releases that lock out existing users.
  */
 
 import { rmSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { expectSynced, startDevice } from './mysql/devices.ts';
 import { usersOf } from './mysql/helpers.ts';
-import { makeChangedRelease } from './two-regions/changed-release.ts';
+import { LOCKOUTS, makeChangedRelease } from './two-regions/changed-release.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 import { failures, signUpTestUser, withUserTraffic } from './two-regions/traffic.ts';
@@ -77,42 +77,26 @@ test(
   START_TIMEOUT_MS,
 );
 
-test(
-  'a release whose sign-in script returns 404 is rolled back',
-  async () => {
-    using cleanup = new DisposableStack();
-    const { root, assembly } = await makeChangedRelease('assets', 'if (name === pages.script.name) continue;');
-    cleanup.defer(() => rmSync(root, { recursive: true, force: true }));
-    const { release } = await readState();
-
-    expect(await rehearsal.console('deploy', '--assembly', assembly)).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(
-        /was rolled back to the previous release: the smoke test failed in us-east-1: sign-in page: GET \S+\.js returned 404/,
-      ),
-    });
-    expect(await readState()).toMatchObject({ release });
-  },
-  START_TIMEOUT_MS,
-);
-
-test.each([
-  ['verifyHash', 'password: POST /v1/account/login returned 400 .*"errno":103'],
-  ['wrapwrapKey', 'key: the password now gives another Sync key'],
-] as const)(
-  'a release that derives another %s is rolled back, and a user from before can sync',
-  async (place, cause) => {
+test.each(LOCKOUTS)(
+  'a release with $change is rolled back, and a user from before can sync',
+  async ({ place, statement, cause }) => {
     using cleanup = new DisposableStack();
     const clients = usersOf(rehearsal, 'dev');
     const user = await clients.signUp('us-east-1');
     const modified = await clients.storeRecord('us-east-1', user);
-    const { root, assembly } = await makeChangedRelease(place, '.toLowerCase()');
+    const { root, assembly } = await makeChangedRelease(place, statement);
     cleanup.defer(() => rmSync(root, { recursive: true, force: true }));
+    const { release } = await readState();
 
     const { code, stdout, stderr } = await rehearsal.console('deploy', '--assembly', assembly);
-    expect(stderr).toMatch(new RegExp(`was rolled back to the previous release: .*existing user's ${cause}`));
+    expect(stderr).toMatch(
+      new RegExp(`was rolled back to the previous release: the smoke test failed in us-east-1: ${cause}`),
+    );
     expect(code).toBe(1);
-    expect(stdout).toMatch(/smoke-test the restored release.*passed: .*existing user's key.*existing user's upload/s);
+    expect(stdout).toMatch(
+      /smoke-test the restored release.*passed: .*invitation link.*authenticator.*Android.*old reset link.*recovery key.*upload/s,
+    );
+    expect(await readState()).toMatchObject({ release });
     await clients.expectIntact('us-east-1', user);
     expect(await clients.readRecord('us-east-1', user)).toMatchObject({ payload: user.email, modified });
     const accounts = await inOperatorShell(rehearsal, '2>&1 node bin/picl-idp.cjs accounts list --environment dev');

@@ -13,11 +13,34 @@ export const PLACES = {
   upload: { path: 'app/services/syncstorage/routes/writing.ts', pattern: /\*'POST \/storage\/:collection'.*\n/ },
   router: { path: 'app/services/log-router/main.ts', pattern: /^(?=await runService\()/m },
   start: { path: 'app/services/webhead/main.ts', pattern: /^(?=await runService\()/m },
-  assets: { path: 'app/services/webhead/pages/pages.ts', pattern: /for \(const .* of assets\) \{\n/ },
+  totp: { path: 'app/domain/accounts/totp.ts', pattern: /createHmac\('sha1'/ },
+  links: { path: 'app/box/plan/role-settings.ts', pattern: /DBWRITER_MAIL_CONTENT_URL: `.*\/pages`/ },
+  clients: { path: 'app/domain/oauth/clients.ts', pattern: /const FIREFOX_CLIENTS\b.*?\n\]/s },
   verifyHash: { path: 'app/domain/accounts/verifier.ts', pattern: /derive\('verifyHash'/ },
   wrapwrapKey: { path: 'app/domain/accounts/verifier.ts', pattern: /derive\('wrapwrapKey'/ },
   login: { path: 'app/services/webhead/routes/account.ts', pattern: /path: '\/v1\/account\/login',.*?handle: .*?\n/s },
 };
+/** Releases of a box that a deploy must reject. `cause` is a pattern for the start of its reason. */
+export const LOCKOUTS = [
+  {
+    change: 'another hash for authenticator codes',
+    place: 'totp',
+    statement: ".replace('1', '256')",
+    cause: "existing user's authenticator: POST /v1/session/verify/totp rejected a correct code",
+  },
+  {
+    change: 'links to /page',
+    place: 'links',
+    statement: '.slice(0, -1)',
+    cause: 'invitation link: GET /page/v1/complete_reset_password returned 404',
+  },
+  {
+    change: 'no client for Android',
+    place: 'clients',
+    statement: '.filter(({ id }) => id !== ANDROID_ID)',
+    cause: `existing user's refresh token for Firefox for Android: POST /v1/oauth/token returned 400 .*"errno":162`,
+  },
+] as const;
 const SYNTH_TIMEOUT_MS = 300_000;
 
 export interface ChangedRelease {
@@ -49,12 +72,18 @@ export function addShapeField(root: string, environment: string, field: string):
   writeFileSync(file, readFileSync(file, 'utf8').replace('twoRegions: {', `$& ${field},`));
 }
 
-export async function makeChangedRelease(place: keyof typeof PLACES, statement: string): Promise<ChangedRelease> {
+/** @returns a copy of the sources with the statement, which the caller deletes. */
+export function changedProject(place: keyof typeof PLACES, statement: string): string {
   const { path, pattern } = PLACES[place];
   const source = readFileSync(path, 'utf8');
   if (!pattern.test(source)) throw new Error(`${path} does not match ${pattern}`);
   const root = copyProject();
   writeFileSync(join(root, path), source.replace(pattern, `$&${statement}\n`));
+  return root;
+}
+
+export async function makeChangedRelease(place: keyof typeof PLACES, statement: string): Promise<ChangedRelease> {
+  const root = changedProject(place, statement);
   const command = ['--disable-warning=ExperimentalWarning', 'cli/synth.ts'];
   await promisify(execFile)(process.execPath, command, { cwd: root, timeout: SYNTH_TIMEOUT_MS });
   return { root, assembly: join(root, 'cdk.out') };
