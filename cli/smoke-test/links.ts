@@ -10,7 +10,7 @@ import { CheckError } from './checks.ts';
 const EXPIRY_MARGIN_MS = 120_000;
 
 /** The pages that other emails link to, by their URL relative to a reset link. Only the mailbox gets those links. */
-export const EMAILED_PAGES = {
+const EMAILED_PAGES = {
   verify_email: 'verify',
   complete_unlock_account: 'unlock',
   '../reset_password': 'forgot',
