@@ -44,22 +44,18 @@ interface Target extends NodeConnection {
   readonly isRequired: boolean;
 }
 
-interface TargetOptions {
-  /**
-   * A deletion must not miss the only copy. So it confirms the assignments globally, and requires a drained user's
-   * last node even if that is marked down.
-   */
-  readonly isDeletion: boolean;
-}
-
 /** `measure` and `delete` fail only if one of the account's own nodes does. The purge deletes what others have missed. */
 export function createMultiNodeData(nodes: readonly NodeConnection[], options: MultiNodeOptions): SyncData {
   const { reader, accountsHost } = options;
   const confirmedReader = {
     findUser: (user: ServiceUser) => reader.confirmedUser(user, { clientAddress: user.email }),
   };
-  /** @returns the nodes to call, or undefined if a current user is on an external node */
-  const findTargets = async (uid: string, { isDeletion }: TargetOptions) => {
+  /**
+   * A deletion must not miss the only copy. So it confirms the assignments globally, and requires a drained user's
+   * last node even if that is marked down.
+   * @returns the nodes to call, or undefined if a current user is on an external node
+   */
+  const findTargets = async (uid: string, { isDeletion }: { readonly isDeletion: boolean }) => {
     const [allUsers, records] = await Promise.all([
       findAccountUsers(uid, { reader: isDeletion ? confirmedReader : reader, accountsHost }),
       reader.nodesOf(SYNC_SERVICE),
@@ -87,7 +83,7 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
       if (targets === undefined) return false;
       // An error suggests that nothing was deleted, so no node deletes until all required ones have responded.
       const required = targets.filter(({ isRequired }) => isRequired);
-      await callNodes(required, findOwnUsers);
+      if (targets.length > 1) await callNodes(required, findOwnUsers);
       await callNodes(targets, deleteOnNode);
       return true;
     },
