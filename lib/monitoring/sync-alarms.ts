@@ -61,7 +61,8 @@ export function addOtherSyncNodeAlarm(alarms: Alarms, environment: Environment, 
     which: otherRegion.name,
     metric: { namespace: metricsNamespace(environment), name: 'SyncFailoverRefusals', statistic: 'Sum' },
     when: 'above',
-    threshold: 0,
+    // Anyone's requests count, so a stray one must not fire the alarm. Each dbwriter polls 12 times a minute.
+    threshold: 5,
     // The metric arrives up to three minutes late.
     periods: 3,
     outOf: 6,

@@ -150,7 +150,7 @@ describe.each([
           AlarmName: `prod ${region} / Sync node health check is failing / ${other}`,
           MetricName: published?.MetricName,
           ComparisonOperator: 'GreaterThanThreshold',
-          Threshold: 0,
+          Threshold: 5,
           TreatMissingData: 'notBreaching',
         }),
       );
