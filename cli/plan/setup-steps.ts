@@ -43,7 +43,7 @@ function uploadInstructions(
   const write = 'npx picl-idp deploy-policy';
   if (setup[kind] === 'missing')
     return { commands: [write, `aws iam create-policy --policy-name ${name} --policy-document file://${file}`] };
-  const afterwards = `in account ${account}, add the statements of ${file} to the policy ${name}, and keep its others`;
+  const afterwards = `in account ${account}, add the actions and resources of ${file} to the statements with the same Sid in the policy ${name}, and add any statement that it lacks`;
   return { commands: [write], afterwards };
 }
 

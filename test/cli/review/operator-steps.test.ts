@@ -238,7 +238,9 @@ describe('the deploy policy of the release stacks', () => {
 
   test('is not replaced in an account without an environment', () => {
     const text = reviewText([...DEV, ...releases], [...DEV, ...edited], sources);
-    expect(text).toContain('add the statements of docs/deploy-policy.json to the policy picl-idp-deploy');
+    expect(text).toContain(
+      'add the actions and resources of docs/deploy-policy.json to the statements with the same Sid in the policy picl-idp-deploy',
+    );
     expect(text).not.toMatch(/aws iam|--upload/);
   });
 });
