@@ -5,13 +5,14 @@
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import type { Environment } from '../../regions/schema.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const healthChecksCheck: Check = {
   name: 'health checks',
-  async run({ stacks }) {
+  async run({ environment, stacks }) {
     const hasHealthCheck = (stack: AssembledStack) => resourcesOf([stack], 'AWS::Route53::HealthCheck').length > 0;
     const checkedStacks = stacks.filter(
       (stack) => stack.layer === 'edge' || (stack.layer === 'sync' && hasHealthCheck(stack)),
@@ -19,12 +20,19 @@ export const healthChecksCheck: Check = {
     const { Route53Client } = (await import('@aws-sdk/client-route-53')).default;
     // Route 53 is a global service.
     return withClient(new Route53Client({ region: 'us-east-1' }), (client) =>
-      checkEach(checkedStacks, { subject: findingSubject, find: (stack) => findOverridden(client, stack) }),
+      checkEach(checkedStacks, {
+        subject: findingSubject,
+        find: (stack) => findOverridden(client, stack, environment),
+      }),
     );
   },
 };
 
-async function findOverridden(client: Route53Client, stack: AssembledStack): Promise<Finding> {
+async function findOverridden(
+  client: Route53Client,
+  stack: AssembledStack,
+  environment: Environment,
+): Promise<Finding> {
   const subject = findingSubject(stack);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const { GetHealthCheckCommand } = (await import('@aws-sdk/client-route-53')).default;
@@ -46,10 +54,11 @@ async function findOverridden(client: Route53Client, stack: AssembledStack): Pro
     : ['traffic is routed away because these health checks are inverted', '--no-inverted'];
   const names = overridden.map((config) => config?.FullyQualifiedDomainName).sort();
   const detail = `${problem}: ${names.join(', ')}`;
-  // `update_checks` is a shell function from the runbook. It updates the edge stack's health checks in `$R`.
+  // `update_checks` is a shell function from the runbook. It finds the edge stack's health checks by these variables.
+  const variables = `R=${stack.region} ACCOUNTS=${environment.accountsName} TOKENS=${environment.tokensName}`;
   const command =
     stack.layer === 'edge'
-      ? `R=${stack.region}; update_checks ${options} (see docs/runbook.md)`
+      ? `${variables}; update_checks ${options} (see docs/runbook.md)`
       : `aws route53 update-health-check --health-check-id ${healthCheckIds[0]} ${options}`;
   const remedy = `once the region is healthy: ${command}`;
   return { subject, verdict: 'fault', detail, remedy };

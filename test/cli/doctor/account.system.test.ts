@@ -147,7 +147,8 @@ test('reports health checks that were left inverted', async () => {
       subject: 'health checks us-west-2',
       verdict: 'fault',
       detail: 'traffic is routed away because these health checks are inverted: tokens.example.org',
-      remedy: 'once the region is healthy: R=us-west-2; update_checks --no-inverted (see docs/runbook.md)',
+      remedy:
+        'once the region is healthy: R=us-west-2 ACCOUNTS=accounts.idp.example.org TOKENS=tokens.idp.example.org; update_checks --no-inverted (see docs/runbook.md)',
     },
   ]);
   await client.send(new UpdateHealthCheckCommand({ HealthCheckId, Inverted: false, Disabled: true }));
