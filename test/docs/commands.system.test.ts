@@ -155,6 +155,12 @@ describe('clients', () => {
     expect((await runLine('check_states'))?.text).not.toContain('True');
   });
 
+  test('are not routed away if Route 53 fails, and its error is the only one shown', async () =>
+    expect(await runLine('aws() { echo AccessDenied >&2; return 254; }; update_checks --inverted')).toEqual({
+      code: '254',
+      text: 'AccessDenied\n',
+    }));
+
   test('are not routed away by an invalid option', async () => {
     expect((await runLine('update_checks inverted'))?.text).toContain('Unknown options: inverted');
     expect((await runLine('check_states'))?.text).not.toContain('True');
