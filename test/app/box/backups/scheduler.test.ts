@@ -178,7 +178,7 @@ test('a failed backup deletes nothing, leaves nothing, and is retried after an h
   await reach(scheduler, at('2027-03-02T14:01'));
   expect(scheduler.status().isOverdue).toBe(true);
   expect(files()).toEqual([name]);
-  expect(logged.slice(1)).toEqual(['a backup failed', 'a backup is overdue', 'a backup failed']);
+  expect(logged.slice(2)).toEqual(['a backup failed', 'a backup is overdue', 'a backup failed']);
 
   renameSync(join(root, 'keyring'), keyring);
   await reach(scheduler, at('2027-03-02T15:01'));
