@@ -14,7 +14,7 @@ import {
   listProblems,
 } from '../smoke-test/checks.ts';
 import { isClientDerivationUnchanged } from '../smoke-test/client-derivation.ts';
-import type { Creation, ExistingUser, Stage } from '../smoke-test/existing-user.ts';
+import type { Attempt, Creation, ExistingUser } from '../smoke-test/existing-user.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodesIn } from '../topology/stores.ts';
 import { runsRelease } from './baseline.ts';
@@ -169,11 +169,11 @@ function skipOldFailure(check: Check, before: Checks): Check {
 async function runChecks(
   { environment, services, reporter }: Context,
   { user, homeRegion, createdAt }: TestAccount,
-  { region, stage }: { readonly region: string; readonly stage: Stage },
+  { region, stage }: { readonly region: string; readonly stage: Attempt['stage'] },
 ): Promise<Checks> {
   let combined: Checks = [];
   for (let attempt = 1; ; attempt += 1) {
-    const checks = await services.existingUser.check(environment, region, user, stage);
+    const checks = await services.existingUser.check(environment, region, user, { stage, earlier: combined });
     const [problem] = listProblems(checks);
     if (problem === undefined) return checks;
     combined = keepEarlierFailures(checks, combined);

@@ -30,12 +30,18 @@ export async function invite({
   throw new CheckError('inconclusive', `cannot invite ${email} (${second.outcome}): another smoke test may be running`);
 }
 
+/** Reads an invitation or a reset link. */
+export function secretsOf(link: string): { readonly token: string; readonly code: string } {
+  const { token = '', code = '' } = Object.fromEntries(new URL(link).searchParams);
+  return { token, code };
+}
+
 /** Sets a random password. */
 export async function acceptInvitation(
   client: AccountsClient,
   { email, link }: { readonly email: string; readonly link: string },
 ): Promise<{ readonly password: string; readonly session: Session }> {
-  const { token = '', code = '' } = Object.fromEntries(new URL(link).searchParams);
+  const { token, code } = secretsOf(link);
   const password = randomBytes(24).toString('base64url');
   const accountResetToken = await client.verifyForgotCode(token, code);
   const reset = { accountResetToken, email, newPassword: password, wantsSession: true, keys: true };

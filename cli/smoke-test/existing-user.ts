@@ -7,7 +7,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { type SmokeTarget, withTarget } from './access.ts';
 import { acceptInvitation, clientOf, FIREFOX_SYNC, invite, readSyncKeyId } from './account.ts';
 import type { Authenticator } from './authenticator.ts';
-import { CheckError, type Checklist, type Checks, createChecklist } from './checks.ts';
+import { CheckError, type Checklist, type Checks, createChecklist, hasPassed } from './checks.ts';
 import {
   checkEmailedPages,
   createResetLink,
@@ -15,6 +15,7 @@ import {
   holdResetLink,
   openHeldLink,
   openNewLink,
+  sendHeldCode,
 } from './links.ts';
 import { createRefreshToken, DESKTOP, RELEASED_CLIENTS, refresh } from './oauth.ts';
 import {
@@ -50,8 +51,12 @@ export interface ExistingUser {
   recordPayload?: string;
 }
 
-/** `before`: the old release has not been replaced yet. */
-export type Stage = 'before' | 'after';
+export interface Attempt {
+  /** `before`: the old release has not been replaced yet. */
+  readonly stage: 'before' | 'after';
+  /** If this is a retry, the combined results of the attempts before it. */
+  readonly earlier?: Checks;
+}
 
 type UserChecklist = Checklist<`existing user's ${string}`>;
 
@@ -64,15 +69,17 @@ export interface Creation {
 export interface ExistingUserService {
   create(environment: Environment, region: string): Promise<Creation>;
   /** Omits the checks for which `user` lacks a field. */
-  check(environment: Environment, region: string, user: ExistingUser, stage: Stage): Promise<Checks>;
+  check(environment: Environment, region: string, user: ExistingUser, attempt: Attempt): Promise<Checks>;
   /** Succeeds if there is no such account. */
   delete(environment: Environment, region: string): Promise<unknown>;
 }
 
 export const existingUser: ExistingUserService = {
   create: (environment, region) => withTarget(environment, { region, accountName: ACCOUNT_NAME }, createExistingUser),
-  check: (environment, region, user, stage) =>
-    withTarget(environment, { region, accountName: ACCOUNT_NAME }, (target) => checkExistingUser(target, user, stage)),
+  check: (environment, region, user, attempt) =>
+    withTarget(environment, { region, accountName: ACCOUNT_NAME }, (target) =>
+      checkExistingUser(target, user, attempt),
+    ),
   delete: (environment, region) =>
     withTarget(environment, { region, accountName: ACCOUNT_NAME }, ({ operator, email }) =>
       operator.operatorDelete({ account: email }),
@@ -129,7 +136,7 @@ export async function createExistingUser(target: SmokeTarget): Promise<Creation>
   return { user, checks };
 }
 
-export async function checkExistingUser(target: SmokeTarget, user: ExistingUser, stage: Stage): Promise<Checks> {
+export async function checkExistingUser(target: SmokeTarget, user: ExistingUser, attempt: Attempt): Promise<Checks> {
   const { check, checks }: UserChecklist = createChecklist();
   const session = await checkSignIn(target, user, check);
   const accessTokens = new Map<string, string>();
@@ -140,7 +147,8 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser,
       accessTokens.set(oauthClient.clientId, await refresh(target, refreshToken, oauthClient));
     });
   }
-  await checkRecovery(target, user, { check, session, stage });
+  await checkAuthorizations(target, user, { check, session, attempt });
+  await checkRecovery(target, user, { check, session, attempt });
   await checkSync(target, user, { check, refreshedToken: accessTokens.get(DESKTOP.clientId) });
   return checks;
 }
@@ -148,7 +156,7 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser,
 /** @returns a getter of the new session */
 async function checkSignIn(
   target: SmokeTarget,
-  { sessionToken, password, authenticator, keyId, refreshTokens }: ExistingUser,
+  { sessionToken, password, authenticator, keyId }: ExistingUser,
   check: UserChecklist['check'],
 ): Promise<() => Session> {
   const client = clientOf(target);
@@ -169,27 +177,57 @@ async function checkSignIn(
       if ((await fetchKey(target, session())).keyId !== keyId)
         throw new CheckError('failed', 'the password now gives another Sync key', { isFinal: true });
     });
-  if (DESKTOP.clientId in refreshTokens)
-    await check("existing user's new authorization code", () => createRefreshToken(target, session(), DESKTOP));
   return session;
 }
 
-interface RecoveryOptions {
+interface CheckOptions {
   readonly check: UserChecklist['check'];
   readonly session: () => Session;
-  readonly stage: Stage;
+  readonly attempt: Attempt;
+}
+
+interface LimitedCheck {
+  readonly name: `existing user's ${string}`;
+  /** Calls the getter of a check that makes the same writes. Before the deploy, that check stands in for this one. */
+  readonly requires: () => unknown;
+  readonly run: () => Promise<unknown>;
+}
+
+/** For a request that the service allows only a few times. It is sent only after the deploy, and only until it passes. */
+async function checkLimited({ check, attempt }: CheckOptions, { name, requires, run }: LimitedCheck): Promise<void> {
+  await check(name, async () => {
+    if (hasPassed(attempt.earlier ?? [], name)) return;
+    requires();
+    if (attempt.stage === 'after') await run();
+  });
+}
+
+/**
+ * An address gets 100 authorization codes in 15 minutes. A deploy to two regions takes 17, and at most 85 with every
+ * retry and a rollback.
+ */
+async function checkAuthorizations(target: SmokeTarget, user: ExistingUser, options: CheckOptions): Promise<void> {
+  const [first, ...others] = RELEASED_CLIENTS.filter(({ clientId }) => clientId in user.refreshTokens);
+  if (first === undefined) return;
+  const requireFirst = await options.check(`existing user's new authorization code for ${first.name}`, () =>
+    createRefreshToken(target, options.session(), first),
+  );
+  for (const oauthClient of others) {
+    await checkLimited(options, {
+      name: `existing user's new authorization code for ${oauthClient.name}`,
+      requires: requireFirst,
+      run: () => createRefreshToken(target, options.session(), oauthClient),
+    });
+  }
 }
 
 /** Goes through a password reset up to its last step. */
 async function checkRecovery(
   target: SmokeTarget,
   { resetLink, authenticator, backupCodes, recoveryKey }: ExistingUser,
-  { check, session, stage }: RecoveryOptions,
+  options: CheckOptions,
 ): Promise<void> {
-  if (resetLink !== undefined) {
-    await check("existing user's old reset link", () => openHeldLink(target, resetLink, stage === 'after'));
-    await check("existing user's old email links", () => checkEmailedPages(target, resetLink.url));
-  }
+  const { check, session } = options;
   const opened = await check("existing user's new reset link", async () => {
     const url = await createResetLink(target);
     return { url, accountResetToken: await openNewLink(target, url) };
@@ -201,11 +239,35 @@ async function checkRecovery(
       await passBackupCode(target, { backupCodes, accountResetToken: opened().accountResetToken, session });
       return opened();
     });
-  if (recoveryKey === undefined) return;
-  await check("existing user's recovery key", () => {
-    if (authenticator !== undefined && backupCodes === undefined)
-      throw new CheckError('skipped', 'needs a backup code');
-    return checkRecoveryKey(target, reset().accountResetToken, recoveryKey);
+  if (recoveryKey !== undefined)
+    await check("existing user's recovery key", () => {
+      if (authenticator !== undefined && backupCodes === undefined)
+        throw new CheckError('skipped', 'needs a backup code');
+      return checkRecoveryKey(target, reset().accountResetToken, recoveryKey);
+    });
+  // The old link comes last, because its code revokes the token that the checks above use.
+  if (resetLink !== undefined) await checkOldLink(target, resetLink, { ...options, requireNewLink: opened });
+}
+
+interface OldLinkOptions extends CheckOptions {
+  readonly requireNewLink: () => unknown;
+}
+
+async function checkOldLink(target: SmokeTarget, link: HeldLink, options: OldLinkOptions): Promise<void> {
+  const { check, attempt, requireNewLink } = options;
+  const triesLeft = await check("existing user's old reset link", () => openHeldLink(target, link));
+  await check("existing user's old email links", () => checkEmailedPages(target, link.url));
+  const name = "existing user's old reset code";
+  await checkLimited(options, {
+    name,
+    requires: requireNewLink,
+    run: () => {
+      if (triesLeft() > 0) return sendHeldCode(target, link);
+      // A request that fails can spend a try too, so running out of tries must not hide that failure.
+      const failure = attempt.earlier?.find((result) => result.name === name && result.verdict === 'failed');
+      if (failure !== undefined) throw new Error(failure.detail);
+      throw new CheckError('skipped', 'the link has no tries left');
+    },
   });
 }
 

@@ -2,7 +2,7 @@
 
 import { explain } from '../../app/platform/explain.ts';
 import type { SmokeTarget } from './access.ts';
-import { clientOf } from './account.ts';
+import { clientOf, secretsOf } from './account.ts';
 import { checkLinkPage } from './browser.ts';
 import { CheckError } from './checks.ts';
 
@@ -48,28 +48,23 @@ export async function openNewLink(target: SmokeTarget, url: string): Promise<str
   return clientOf(target).verifyForgotCode(token, code);
 }
 
-/**
- * Loads the link's page, and checks its token. Its code can be sent only three times without using up the link.
- * @param sendsCode false saves those tries for later
- */
-export async function openHeldLink(target: SmokeTarget, link: HeldLink, sendsCode: boolean): Promise<void> {
+/** Loads the link's page, and checks its token. This writes nothing. @returns how often its code can still be sent */
+export async function openHeldLink(target: SmokeTarget, link: HeldLink): Promise<number> {
   await checkLinkPage(target, link.url, 'reset');
   if (Date.now() > link.expiresAt - EXPIRY_MARGIN_MS)
     throw new CheckError('skipped', 'the link has expired, so only its page was loaded');
   if (link.isUsedUp) throw new CheckError('skipped', 'this release accepts a link once, so only its page was loaded');
+  return (await clientOf(target).forgotStatus(secretsOf(link.url).token)).tries;
+}
+
+/** Spends one of the link's three tries, and revokes the account's earlier token for a password reset. */
+export async function sendHeldCode(target: SmokeTarget, link: HeldLink): Promise<void> {
   const client = clientOf(target);
   const { token, code } = secretsOf(link.url);
-  const { tries } = await client.forgotStatus(token);
-  if (!sendsCode || tries === 0) return;
   await client.startReset(token, code, { keep: true });
   // A rollback can restore a release that ignores `keep`.
   link.isUsedUp = await client.forgotStatus(token).then(
     () => false,
     (error: unknown) => explain(error).includes('returned 401'),
   );
-}
-
-function secretsOf(link: string): { readonly token: string; readonly code: string } {
-  const { token = '', code = '' } = Object.fromEntries(new URL(link).searchParams);
-  return { token, code };
 }

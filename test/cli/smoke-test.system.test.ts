@@ -9,6 +9,7 @@ import { checkedFetch, type Operator, type SmokeTarget } from '../../cli/smoke-t
 import { checkDiscovery, checkSignInPage } from '../../cli/smoke-test/browser.ts';
 import type { Checks } from '../../cli/smoke-test/checks.ts';
 import {
+  type Attempt,
   checkExistingUser,
   createExistingUser,
   type ExistingUser,
@@ -239,10 +240,16 @@ test('a run replaces a leftover account, and deletes its own even if the API can
 describe('an existing user', () => {
   const RECORD = 'GET /1.5/UID/storage/smoke/existing-user';
   const create = async () => (await withBox(createExistingUser)).user as ExistingUser;
-  const problemsOf = async (user: ExistingUser) =>
-    notPassed({ checks: await withBox((target) => checkExistingUser(target, user, 'after')) });
+  const OLD_CODE = "existing user's old reset code";
+  const AUTHORIZATIONS = EXISTING_USER_CHECKS.filter((name) => name.startsWith('new authorization code'));
+  const AFTER: Attempt = { stage: 'after' };
+  const checksOf = (user: ExistingUser, attempt = AFTER) =>
+    withBox((target) => checkExistingUser(target, user, attempt));
+  const problemsOf = async (user: ExistingUser, attempt = AFTER) =>
+    notPassed({ checks: await checksOf(user, attempt) });
+  const countRequests = (end: string) => requests.filter((sent) => sent.endsWith(end)).length;
   const nodes = (...args: string[]) => piclIdp(['nodes', ...args, '--data', aws.dataFolder]);
-  // An address gets 100 authorization codes in 15 minutes. That is enough for ten deploys, but not for all these tests.
+  // An address gets 100 authorization codes in 15 minutes. That is not enough for all these tests.
   beforeEach(() => {
     email = `${randomUUID()}@example.org`;
   });
@@ -251,7 +258,7 @@ describe('an existing user', () => {
     await existingUser.create(environment, 'us-east-1');
     const { user } = await existingUser.create(environment, 'us-east-1');
     await runSmokeTest(environment, 'us-east-1');
-    expect(await existingUser.check(environment, 'us-east-1', user as ExistingUser, 'after')).toEqual(
+    expect(await existingUser.check(environment, 'us-east-1', user as ExistingUser, AFTER)).toEqual(
       EXISTING_USER_CHECKS.map((name) => ({ name: `existing user's ${name}`, verdict: 'passed' })),
     );
     expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'changed' });
@@ -272,21 +279,70 @@ describe('an existing user', () => {
   });
 
   test.each([
-    ['record', RECORD],
-    ['upload', 'POST /1.5/UID/storage/tabs'],
-    ['old reset link', '/v1/password/forgot/status'],
-    ['new authorization code', '/v1/oauth/authorization'],
-  ])('fails if the %s gets 404', async (name, route) => {
+    ['record', RECORD, []],
+    ['upload', 'POST /1.5/UID/storage/tabs', []],
+    ['old reset link', '/v1/password/forgot/status', ['old reset code']],
+    ['new authorization code for Firefox', '/v1/oauth/authorization', AUTHORIZATIONS.slice(1)],
+  ])('fails if the %s gets 404', async (name, route, skipped) => {
     const user = await create();
     faults = { [route]: [404, ''] };
-    expect(await problemsOf(user)).toMatchObject([{ name: `existing user's ${name}`, verdict: 'failed' }]);
+    expect(await problemsOf(user)).toMatchObject([
+      { name: `existing user's ${name}`, verdict: 'failed' },
+      ...skipped.map((name) => ({ name: `existing user's ${name}`, verdict: 'skipped' })),
+    ]);
+  });
+
+  test('fails if only one client cannot get an authorization code', async () => {
+    const user = await create();
+    const checks = await withBox((target) => {
+      const fetch: SmokeTarget['fetch'] = (url, init) => {
+        const isIos = String(url).endsWith('/authorization') && String(init?.body).includes('1b1a3e44c54fbb58');
+        return target.fetch(isIos ? `${url}/missing` : url, init);
+      };
+      return checkExistingUser({ ...target, fetch }, user, AFTER);
+    });
+    expect(notPassed({ checks })).toMatchObject([
+      { name: "existing user's new authorization code for Firefox for iOS", verdict: 'failed' },
+    ]);
+  });
+
+  test("sends its old code and the other clients' authorizations only after the deploy, and not again in a retry", async () => {
+    // With an authenticator, the third sign-in would wait for a new code.
+    faults = { '/v1/account/security': [200, '{"isEnabled":false}'] };
+    const user = await create();
+    const counts = () => [countRequests('verify_code?keep=true'), countRequests('/v1/oauth/authorization')];
+    requests = [];
+    expect(await problemsOf(user, { stage: 'before' })).toEqual([]);
+    expect(counts()).toEqual([0, 1]);
+    faults = { [RECORD]: [503, ''] };
+    const earlier = await checksOf(user);
+    expect(counts()).toEqual([1, 6]);
+    faults = {};
+    expect(await problemsOf(user, { stage: 'after', earlier })).toEqual([]);
+    expect(counts()).toEqual([1, 7]);
+  });
+
+  test('gets the same verdicts before and after a deploy if no reset can be written', async () => {
+    const user = await create();
+    faults = { '/v1/password/forgot/verify_code': [503, ''] };
+    const before = await problemsOf(user, { stage: 'before' });
+    expect(await problemsOf(user)).toEqual(before);
+    expect(before.at(-1)).toMatchObject({ name: OLD_CODE, verdict: 'skipped' });
+    expect(countRequests('verify_code?keep=true')).toBe(0);
+  });
+
+  test('keeps the failure of its old code when the link has no tries left', async () => {
+    const user = await create();
+    faults = { '/v1/password/forgot/status': [200, '{"tries":0,"ttl":3000}'] };
+    const earlier: Checks = [{ name: OLD_CODE, verdict: 'failed', detail: 'returned 500' }];
+    expect(await problemsOf(user, { stage: 'after', earlier })).toEqual(earlier);
   });
 
   test("is checked on its own node from the other node's region", async () => {
     const user = await create();
     const urls = { storageUrl: 'https://127.0.0.1:1', otherStorageUrl: url };
     expect(
-      notPassed({ checks: await withBox((target) => checkExistingUser({ ...target, ...urls }, user, 'after')) }),
+      notPassed({ checks: await withBox((target) => checkExistingUser({ ...target, ...urls }, user, AFTER)) }),
     ).toEqual([]);
   });
 
@@ -295,7 +351,7 @@ describe('an existing user', () => {
       const user = await create();
       expect(await problemsOf({ ...user, password: 'wrong' })).toMatchObject([
         { verdict: 'failed', isFinal: true, detail: expect.stringContaining('"errno":103') },
-        ...['authenticator', 'key', 'new authorization code'].map((name) => ({
+        ...['authenticator', 'key', ...AUTHORIZATIONS].map((name) => ({
           name: `existing user's ${name}`,
           verdict: 'skipped',
         })),
@@ -319,10 +375,13 @@ describe('an existing user', () => {
   test("outlasts its backup codes and its old link's tries, and is never reset", async () => {
     const user = await create();
     user.backupCodes?.splice(2);
-    for (let check = 0; check < 4; check += 1) expect(await problemsOf(user)).toEqual([]);
+    for (let check = 0; check < 3; check += 1) expect(await problemsOf(user)).toEqual([]);
+    expect(await problemsOf(user)).toEqual([
+      { name: OLD_CODE, verdict: 'skipped', detail: 'the link has no tries left' },
+    ]);
     expect(user.backupCodes).toHaveLength(6);
     expect(requests.filter((sent) => sent.startsWith('POST /v1/account/reset'))).toHaveLength(1);
-    expect(requests.filter((sent) => sent.endsWith('verify_code?keep=true'))).toHaveLength(3);
+    expect(countRequests('verify_code?keep=true')).toBe(3);
   });
 
   test('fails if the recovery data holds another key', async () => {
@@ -336,8 +395,8 @@ describe('an existing user', () => {
     faults = { '/pages/v1/verify_email': [200, '<body data-page="account">', 'text/html'] };
     const detail = 'GET /pages/v1/verify_email returned 200, but the page is "account", expected "verify"';
     expect(await problemsOf(user)).toEqual([
-      { name: "existing user's old email links", verdict: 'failed', detail },
       { name: "existing user's new email links", verdict: 'failed', detail },
+      { name: "existing user's old email links", verdict: 'failed', detail },
     ]);
   });
 
@@ -347,6 +406,7 @@ describe('an existing user', () => {
     const name = "existing user's old reset link";
     expect(await problemsOf(expired)).toEqual([
       { name, verdict: 'skipped', detail: 'the link has expired, so only its page was loaded' },
+      { name: OLD_CODE, verdict: 'skipped', detail: `needs the check "${name}"` },
     ]);
     faults = { '/pages/v1/complete_reset_password': [404, ''] };
     expect(await problemsOf(expired)).toEqual(

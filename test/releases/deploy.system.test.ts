@@ -62,7 +62,7 @@ describe.each(DEPLOYS)('mixed services ($title)', ({ release, front }) => {
           const SYNC_CHECKS = /Sync uid|record|upload/;
           expect(checks.filter(({ name, verdict }) => verdict !== 'passed' && !SYNC_CHECKS.test(name))).toEqual([]);
           const check = async () =>
-            (await checkExistingUser(target, user as ExistingUser, 'after')).filter(
+            (await checkExistingUser(target, user as ExistingUser, { stage: 'after' })).filter(
               ({ name }) => !SYNC_CHECKS.test(name),
             );
           const passed = EXISTING_USER_CHECKS.filter((name) => !SYNC_CHECKS.test(name)).map((name) => ({
@@ -72,7 +72,9 @@ describe.each(DEPLOYS)('mixed services ($title)', ({ release, front }) => {
           expect(await check()).toEqual(passed);
           const usesUpLinks = release === '20e5f06' && front === 'today';
           expect((await check()).filter(({ verdict }) => verdict !== 'passed')).toMatchObject(
-            usesUpLinks ? [{ name: "existing user's old reset link", verdict: 'skipped' }] : [],
+            usesUpLinks
+              ? ['link', 'code'].map((part) => ({ name: `existing user's old reset ${part}`, verdict: 'skipped' }))
+              : [],
           );
         }),
       STEP_MS,

@@ -88,8 +88,8 @@ function contextFor(dataFolder: string, log: (line: string) => void): Context {
     runSmokeTest: () => withBox('smoke', runSmokeChecks),
     existingUser: {
       create: () => withBox('existing', createExistingUser),
-      check: (_environment, _region, user, stage) =>
-        withBox('existing', (target) => checkExistingUser(target, user, stage)),
+      check: (_environment, _region, user, attempt) =>
+        withBox('existing', (target) => checkExistingUser(target, user, attempt)),
       delete: () => withBox('existing', ({ operator, email }) => operator.operatorDelete({ account: email })),
     },
   };

@@ -7,6 +7,7 @@ import { verifyRegion } from '../../../cli/deploy/health.ts';
 import { createReporter } from '../../../cli/deploy/report.ts';
 import type { Survey } from '../../../cli/deploy/survey.ts';
 import type { Check } from '../../../cli/smoke-test/checks.ts';
+import type { Attempt } from '../../../cli/smoke-test/existing-user.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 
 const PASSED: Check = { name: 'password', verdict: 'passed' };
@@ -30,7 +31,7 @@ function deployWith({
 }) {
   type Region = (typeof REGIONS)[number];
   const calls: string[] = [];
-  const stages: string[] = [];
+  const attempts: Attempt[] = [];
   const results = { east, west };
   const smokeChecksOf = (region: Region) => ['create account', 'sign in'].map((name) => ({ ...smoke[region], name }));
   let now = 0;
@@ -42,8 +43,8 @@ function deployWith({
         calls.push(`create ${region}`);
         return creation;
       },
-      check: async (_: unknown, region: Region, _user: unknown, stage: string) => {
-        stages.push(stage);
+      check: async (_: unknown, region: Region, _user: unknown, attempt: Attempt) => {
+        attempts.push(attempt);
         calls.push(`check ${region}`);
         return [results[region].length > 1 ? results[region].shift() : results[region][0]];
       },
@@ -80,14 +81,20 @@ function deployWith({
     await deleteExistingUser(context, survey.deployed);
     return describeUnchecked();
   };
-  return { calls, stages, run };
+  return { calls, attempts, run };
 }
 
 test('each region is checked before and after a good release', async () => {
-  const { calls, stages, run } = deployWith({});
+  const { calls, attempts, run } = deployWith({});
   expect(await run()).toBeUndefined();
   expect(calls).toEqual(['create east', 'check east', 'check west', 'check east', 'check west', 'delete east']);
-  expect(stages).toEqual(['before', 'before', 'after', 'after']);
+  expect(attempts.map(({ stage }) => stage)).toEqual(['before', 'before', 'after', 'after']);
+});
+
+test('a retry gets the earlier results of its own region and stage only', async () => {
+  const { attempts, run } = deployWith({ east: [PASSED, UNAVAILABLE, PASSED] });
+  await run();
+  expect(attempts.map(({ earlier }) => earlier)).toEqual([[], [], [], [UNAVAILABLE], []]);
 });
 
 test.each([

@@ -94,7 +94,7 @@ test.each(LOCKOUTS)(
     );
     expect(code).toBe(1);
     expect(stdout).toMatch(
-      /smoke-test the restored release.*passed: .*invitation link.*authenticator.*Android.*old reset link.*recovery key.*upload/s,
+      /smoke-test the restored release.*passed: [^\n]*invitation link[^\n]*authenticator[^\n]*Android[^\n]*recovery key[^\n]*old reset code[^\n]*upload/s,
     );
     expect(await readState()).toMatchObject({ release });
     await clients.expectIntact('us-east-1', user);
