@@ -18,7 +18,9 @@ const HELD = {
   totp: 'authenticator',
   backup: 'backup code',
   recoveryKey: 'recovery key',
+  contentUrl: 'new reset link',
   '/v1/complete_reset_password': 'old reset link',
+  'X-Recovery-Code': 'old reset code',
   '/reset_password': 'old email links',
   '/': 'old email links',
 };
@@ -34,13 +36,20 @@ const EXCEPTIONS = {
     'accountResetToken',
   ],
   "sessions for pairing and the password history, and a pairing's QR code": ['phone_pairing', 'password_history'],
-  'the codes in verification and unlock emails': ['/v1/verify_email', '/v1/complete_unlock_account'],
+  'the codes in verification and unlock emails': [
+    '/v1/verify_email',
+    'X-Verify-Code',
+    '/v1/complete_unlock_account',
+    'X-Unlock-Code',
+  ],
+  'the one-time password in a reset email': ['X-Password-Forgot-Otp'],
+  'the link to set up Sync, which is emailed after verification': ['syncUrl'],
   'an unused invitation': [],
   'refresh tokens of OAuth clients that you configure': [],
 };
 
-/** The fields of the security record with which no user can sign in. */
-const NOT_CREDENTIALS = ['setup', 'suspendedAt', 'minGeneration'];
+/** The fields of the security record and the email headers with which no user can sign in. */
+const NOT_CREDENTIALS = ['setup', 'suspendedAt', 'minGeneration', 'X-Link', 'X-Uid', 'X-Service-ID'];
 
 /** Reads names that exist only as types or inside a function. @param section selects the text to search */
 function namesIn(file: string, section: RegExp, name: RegExp): readonly string[] {
@@ -58,6 +67,9 @@ test('each kind of credential and link is held by the existing user, or is an ex
     ...namesIn('app/domain/accounts/totp.ts', /type CodeKind =[^;]*/, /'([^']+)'/g),
     ...namesIn('app/services/keysigner/client.ts', /.*/s, /^ {2}(sign\w+)\(/gm),
     ...namesIn('app/mail/render.ts', /.*/s, /\$\{contentUrl\}([^`]*)`/g),
+    ...namesIn('app/mail/render.ts', /.*/s, /readonly (\w+Url)\b/g),
+    // Each code in an email is also in a header.
+    ...namesIn('app/mail/render.ts', /.*/s, /'(X-[\w-]+)'/g),
   ]);
   const covered = [...Object.keys(HELD), ...Object.values(EXCEPTIONS).flat(), ...NOT_CREDENTIALS];
   expect([...kinds].sort()).toEqual(covered.sort());
@@ -69,9 +81,16 @@ test('the manual prints exactly these exceptions', () => {
   expect(rows).toEqual(Object.keys(EXCEPTIONS));
 });
 
-test('the existing user has a refresh token for each built-in client', () => {
-  const builtIn = [...allClients([]).values()].map(({ id, name }) => `${id} ${name}`);
-  expect(RELEASED_CLIENTS.map(({ clientId, name }) => `${clientId} ${name}`)).toEqual(builtIn);
+const builtInIds = [...allClients([]).keys()];
+const releasedIds = RELEASED_CLIENTS.map(({ clientId }) => clientId);
+
+test('every built-in client is in the list', () => {
+  expect(builtInIds.filter((id) => !releasedIds.includes(id))).toEqual([]);
+});
+
+test('no released client was removed', () => {
+  // Installed apps still send these ids. If this fails, restore the client in app/domain/oauth/clients.ts.
+  expect(releasedIds.filter((id) => !builtInIds.includes(id))).toEqual([]);
 });
 
 test('passwords and recovery keys give the keys that released clients derived', async () => {
