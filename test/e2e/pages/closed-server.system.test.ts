@@ -39,7 +39,7 @@ import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
       const next = await on.page.getByRole('link', { name: 'Your account' }).getAttribute('href');
       await submit(on.accountsUrl + next, { email, password: PASSWORD });
       await on.page.getByRole('link', { name: 'Connect a device' }).click();
-      await on.page.getByRole('heading', { name: 'Computer' }).waitFor();
+      await on.page.getByRole('heading', { name: 'Which device do you want to connect?' }).waitFor();
     },
     STEP_MS,
   );
