@@ -1,4 +1,4 @@
-/** Expires credentials that last only minutes, and keeps them expired if the clock is set back. Uses no Node APIs. */
+/** Expires credentials that last only minutes. Those that it remembers stay expired if the clock is set back. Uses no Node APIs. */
 
 /** Instances keep their clocks much closer than this. */
 const CLOCK_SKEW_MS = 60_000;

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
-/** A copy has this suffix until it is complete. The file stays, empty, if the copy could not be saved. */
+/** A copy has this suffix until it is complete. The file stays if no complete copy could be saved. */
 export const INCOMPLETE_SUFFIX = '.partial';
 const COPY_NAME = /^(.+)\.(rescued|set-aside)-(\d+|\d{4}-\d\d-\d\dT[\d-]+Z)(\.partial)?$/;
 

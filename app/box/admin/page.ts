@@ -45,7 +45,6 @@ const SERVER = `<div><dt>Version</dt><dd id="version"></dd></div>
 <div><dt>Disk</dt><dd id="disk"></dd></div>
 <div><dt>Capacity</dt><dd id="capacity"></dd></div>`;
 
-/** Only what may need action comes before the users. */
 const STATUS = `<div><dt>Health</dt><dd id="health"></dd></div>
 <div><dt>Backups</dt><dd><div id="backups"></div><details id="backup-list" hidden><summary>All backups</summary><ul id="backup-files"></ul></details><p class="buttons"><button type="button" id="back-up" class="second" hidden>Back up now</button><button type="button" id="dismiss" class="second" hidden>Dismiss the notice</button></p></dd></div>`;
 

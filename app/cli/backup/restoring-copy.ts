@@ -1,6 +1,7 @@
 /**
  * Implements `picl-idp restore` for a single database: a rescued copy, or one that an earlier restore has replaced.
- * Unlike a backup, such a file is installed unchanged, because clients have seen nothing newer.
+ * Unlike a backup, such a file keeps its sessions and sync ids, because clients have seen nothing newer. Only an outdated
+ * password history is erased.
  */
 
 import { constants, copyFileSync, existsSync, renameSync, rmSync, statSync } from 'node:fs';

@@ -32,8 +32,8 @@ export async function importKeyBundle(bytes: Uint8Array): Promise<KeyBundle> {
 }
 
 /**
- * Returns the keys for passwords in a `crypto/keys` payload: the collection's own, if it has any, and then the default.
- * Devices use only the first. There are none if the payload cannot be read.
+ * Returns the keys for passwords in a `crypto/keys` payload: the collection's optional key, and then the default one.
+ * Devices use only the first. The list is empty if the payload cannot be read.
  */
 export async function readPasswordKeys(payload: string, syncKey: KeyBundle): Promise<readonly KeyBundle[]> {
   const keys = Object(await decryptRecord(payload, [syncKey]));
