@@ -236,7 +236,7 @@ const LANES_BY_HELPER: Readonly<Record<string, readonly Lane[]>> = {
   'tools/rigs/firefox.ts': ['system'],
   'tools/moto/moto.ts': ['system', 'rehearsal'],
   'test/support/cassandra/describe-ring.ts': ['ring'],
-  'tools/prove/cluster/use-cluster.ts': ['ring'],
+  'tools/rigs/cassandra/use-cluster.ts': ['ring'],
 };
 
 interface SourceFile {

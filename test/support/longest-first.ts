@@ -32,7 +32,7 @@ const LONGEST = [
   'test/app/storage/cassandra/unknown-outcomes.ring.test.ts',
   'test/cli/cassandra/cluster/commands.ring.test.ts',
   'test/app/box/cassandra.ring.test.ts',
-  'test/tools/prove/cluster/left-behind.ring.test.ts',
+  'test/tools/rigs/cassandra/left-behind.ring.test.ts',
 ];
 
 for (const path of LONGEST)

@@ -13,6 +13,7 @@ const CASSANDRA = [
   'app/cassandra/**',
   'app/storage/{*,cassandra/**,commands/**}',
   'cli/cassandra/{*,cluster/**}',
+  'tools/rigs/cassandra/**',
 ];
 const DEPLOYMENT = ['{lib,regions}/**', 'app/host/**', 'cli/deploy/**', 'tools/{moto/**,rehearse/**,rehearse.ts}'];
 const CONTAINER = [

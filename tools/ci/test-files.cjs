@@ -11,7 +11,7 @@ const SUFFIXED_LANES = ['system', 'ring', 'rehearsal', 'drill'];
 
 /** Files of the `plain` lane that `npm test` runs only if they are named, by the part of CI that runs them. */
 const NOT_QUICK = {
-  tools: ['test/tools/{bench,loadtest,prove,rehearse,trial}/**', 'test/app/loadtest/**'],
+  tools: ['test/tools/{bench,loadtest,prove,rehearse,rigs,trial}/**', 'test/app/loadtest/**'],
   slow: [
     // These try many generated cases, or fill accounts and ports to their limits.
     'test/e2e/interrupted/embedded.test.ts',

@@ -7,7 +7,7 @@ import { randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { explain } from '../../app/platform/explain.ts';
-import { startTestCluster, useTestCluster } from './cluster/use-cluster.ts';
+import { startTestCluster, useTestCluster } from '../rigs/cassandra/use-cluster.ts';
 import { COMMAND_OUTPUT_PREFIX } from './environment/commands.ts';
 import { openEnvironment, type StoreEnvironment } from './environment/environment.ts';
 import { openMysqlEnvironment } from './mysql/environment.ts';

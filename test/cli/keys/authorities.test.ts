@@ -15,7 +15,7 @@ import {
 } from '../../../cli/keys/ca-rotation.ts';
 import { openFileStore } from '../../../cli/keys/file-store.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
-import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
+import { createClusterSecrets } from '../../../tools/rigs/cassandra/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const NODES = [

@@ -19,7 +19,7 @@ import { openFileStore } from '../../../cli/keys/file-store.ts';
 import { renewPasswords } from '../../../cli/keys/passwords.ts';
 import { renewSecrets } from '../../../cli/keys/renew.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
-import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
+import { createClusterSecrets } from '../../../tools/rigs/cassandra/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const NODES = [

@@ -15,10 +15,10 @@ import { writeJoinMode } from '../../../app/cassandra/node/configuration/joining
 import type { Health } from '../../../app/cassandra/node/health/observer.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
-import { listNamespaces } from '../../../tools/prove/cluster/network.ts';
-import type { TestNode } from '../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/prove/cluster/use-cluster.ts';
+import { listNamespaces } from '../../../tools/rigs/cassandra/network.ts';
+import type { TestNode } from '../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/rigs/cassandra/use-cluster.ts';
 import { readUnit } from '../../../tools/rigs/unit-file.ts';
 import { becomesReady, stopProcess } from '../../../tools/service-process.ts';
 import { settingsOf } from '../../app/cassandra/node/settings.ts';

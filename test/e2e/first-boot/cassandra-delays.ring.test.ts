@@ -4,14 +4,14 @@
  */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { readNodeState } from '../../../tools/prove/cluster/management.ts';
-import type { TestNode } from '../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/prove/cluster/use-cluster.ts';
 import { runOperatorCommand } from '../../../tools/prove/environment/commands.ts';
 import { openEnvironment } from '../../../tools/prove/environment/environment.ts';
 import type { Finding, ScenarioContext } from '../../../tools/prove/scenario.ts';
 import { createUnreadAccounts } from '../../../tools/prove/scenarios/topology-change.ts';
+import { readNodeState } from '../../../tools/rigs/cassandra/management.ts';
+import type { TestNode } from '../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/rigs/cassandra/use-cluster.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../support/seed.ts';
 import { until } from '../../support/until.ts';

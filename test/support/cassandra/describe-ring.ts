@@ -5,8 +5,8 @@
 
 import { describe } from '@jest/globals';
 import { missingForCassandra } from '../../../cli/cassandra/jars.ts';
-import { missingClusterPrerequisites } from '../../../tools/prove/cluster/prerequisites.ts';
-import { claimRunFolder } from '../../../tools/prove/cluster/use-cluster.ts';
+import { missingClusterPrerequisites } from '../../../tools/rigs/cassandra/prerequisites.ts';
+import { claimRunFolder } from '../../../tools/rigs/cassandra/use-cluster.ts';
 
 /** For tests that need a Cassandra cluster. */
 export const describeRing = describeUnlessMissing(

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { beforeAll, expect, test } from '@jest/globals';
 import { CASSANDRA_BENCHMARKS } from '../../../tools/bench/all-benchmarks.ts';
 import type { BenchmarkReport } from '../../../tools/bench/run-benchmark.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/cluster/use-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/rigs/cassandra/use-cluster.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { ANY_NUMBER, BRIEF_TEST_TIMEOUT_MS, runBriefly } from './brief-run.ts';
 

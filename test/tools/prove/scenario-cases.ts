@@ -3,11 +3,11 @@
  */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { TestCluster } from '../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/cluster/use-cluster.ts';
 import { openEnvironment, type ScenarioEnvironment } from '../../../tools/prove/environment/environment.ts';
 import { formatScenarioReport, runScenario } from '../../../tools/prove/run-scenario.ts';
 import type { Scenario } from '../../../tools/prove/scenario.ts';
+import type { TestCluster } from '../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/rigs/cassandra/use-cluster.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../support/seed.ts';
 

@@ -2,9 +2,9 @@
 
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
-import { missingClusterPrerequisites } from '../../prove/cluster/prerequisites.ts';
-import type { TestCluster } from '../../prove/cluster/test-cluster.ts';
-import { startTestCluster, useTestCluster } from '../../prove/cluster/use-cluster.ts';
+import { missingClusterPrerequisites } from '../../rigs/cassandra/prerequisites.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
+import { startTestCluster, useTestCluster } from '../../rigs/cassandra/use-cluster.ts';
 import type { Benchmark } from '../benchmark.ts';
 import { startServices } from '../services.ts';
 import { measureCreations, measurePolls, type StoreUnderTest } from '../store/measure.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { allRegions, type TestNode } from '../cluster/plan.ts';
+import { allRegions, type TestNode } from '../../rigs/cassandra/plan.ts';
 import type { ScenarioContext } from '../scenario.ts';
 
 /** Prefix of command output in progress messages. */

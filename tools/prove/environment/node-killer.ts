@@ -1,10 +1,10 @@
 /** Kills random Cassandra nodes with SIGKILL during a workload, at most one per region at a time. */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import { readUnreachablePeers } from '../../rigs/cassandra/management.ts';
+import type { TestNode } from '../../rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 import { waitWhile } from '../../waiting.ts';
-import { readUnreachablePeers } from '../cluster/management.ts';
-import type { TestNode } from '../cluster/plan.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
 import type { Random } from '../workload/random.ts';
 
 /** Maximum delay before a killed node is restarted. */

@@ -6,7 +6,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import type cassandraDriver from 'cassandra-driver';
 import { retry } from '../../../app/platform/wait-for-condition.ts';
 import { closableClient } from '../../../app/storage/cassandra/closable-client.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 
 export interface OperatorSession {
   /** Runs an idempotent statement, retrying while the cluster is busy. @returns the driver's raw rows. */

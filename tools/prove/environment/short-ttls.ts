@@ -6,7 +6,7 @@ import { connectCassandra } from '../../../app/storage/cassandra/connect.ts';
 import { REVOCATION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { Store } from '../../../app/storage/open.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import type { OperatorSession } from './operator.ts';
 

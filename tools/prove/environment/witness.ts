@@ -9,7 +9,7 @@ import {
   networkTopologyClause,
   readReplication,
 } from '../../../app/cassandra/admin/replication.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 import type { OperatorSession } from './operator.ts';
 
 const CLAIMS_KEYSPACE = 'picl_claims';

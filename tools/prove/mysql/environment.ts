@@ -7,7 +7,7 @@ import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { openReader, openStore, type Store } from '../../../app/storage/open.ts';
 import { createLink, type Link } from '../../mysql/link.ts';
 import { type MysqlPair, REGIONS, startMysqlPair } from '../../mysql/pair.ts';
-import { ACCOUNTS_HOST } from '../cluster/plan.ts';
+import { ACCOUNTS_HOST } from '../../rigs/cassandra/plan.ts';
 import { SESSION_IDLE_MS, type StoreEnvironment } from '../environment/environment.ts';
 import type { NodeKiller } from '../environment/node-killer.ts';
 import type { Random } from '../workload/random.ts';

@@ -5,7 +5,7 @@
 
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { replayEntry } from '../../../app/storage/journal/replay.ts';
-import { ACCOUNTS_HOST } from '../cluster/plan.ts';
+import { ACCOUNTS_HOST } from '../../rigs/cassandra/plan.ts';
 import { expectZero, resultFromFindings, type Scenario } from '../scenario.ts';
 import { msUntil } from '../scenarios/lag.ts';
 import { changeAfterBackup, checkAccounts, createAccountSet } from '../scenarios/restore.ts';

@@ -5,9 +5,14 @@
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
-import { runDailyPaxosRepair } from '../cluster/daily-repair.ts';
-import { disableHints, enableHints, findAccountsInSstables, setPaxosAutoRepair } from '../cluster/management.ts';
-import type { TestNode } from '../cluster/plan.ts';
+import { runDailyPaxosRepair } from '../../rigs/cassandra/daily-repair.ts';
+import {
+  disableHints,
+  enableHints,
+  findAccountsInSstables,
+  setPaxosAutoRepair,
+} from '../../rigs/cassandra/management.ts';
+import type { TestNode } from '../../rigs/cassandra/plan.ts';
 import type { Outcome } from '../history/history.ts';
 import { resultFromFindings, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { createAccount } from '../workload/operations.ts';

@@ -6,7 +6,7 @@
  * is tested before and after the second region is fenced (declared lost by an operator).
  */
 
-import { waitUntilSeenDown } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../../rigs/cassandra/management.ts';
 import { type Finding, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { observeRequest, regionClient } from '../services/client.ts';
 import { type Load, startLoad, summarizeLoad } from '../services/load.ts';

@@ -3,7 +3,7 @@
  * extra node is down when it is removed, and the other two are running.
  */
 
-import { waitUntilSeenDown } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../../rigs/cassandra/management.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import type { Scenario } from '../scenario.ts';
 import { createUnreadAccounts, runUnderLoad } from './topology-change.ts';

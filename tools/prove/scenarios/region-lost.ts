@@ -8,7 +8,7 @@
  * - A fence is an operator's declaration that the region is lost. Without it, unknown tokens get a 503.
  */
 
-import { waitUntilSeenDown } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../../rigs/cassandra/management.ts';
 import { type Scenario, scaled } from '../scenario.ts';
 import { type Load, type LoadSummary, startLoad, summarizeLoad } from '../services/load.ts';
 import { realClock } from '../workload/testbed.ts';

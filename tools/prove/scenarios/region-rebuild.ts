@@ -3,7 +3,7 @@
  * removed from the cluster, and rebuilt with the same IP addresses.
  */
 
-import { waitUntilSeenDown } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../../rigs/cassandra/management.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import { expectZero, resultFromFindings, type Scenario } from '../scenario.ts';
 import { observeRequest, regionClient, retryRequest, signUpWithRetries } from '../services/client.ts';

@@ -3,8 +3,8 @@
  * before it serves reads.
  */
 
-import { readNodeState } from '../cluster/management.ts';
-import { backUp } from '../cluster/nightly-backup.ts';
+import { readNodeState } from '../../rigs/cassandra/management.ts';
+import { backUp } from '../../rigs/cassandra/nightly-backup.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import { expectZero, type Scenario } from '../scenario.ts';
 import { createRandom } from '../workload/random.ts';

@@ -5,7 +5,7 @@
 
 import type { AccountsClient } from '../../../app/client/client.ts';
 import { SERVICE_ERRORS } from '../../../app/domain/accounts/service-errors.ts';
-import { backUp } from '../cluster/nightly-backup.ts';
+import { backUp } from '../../rigs/cassandra/nightly-backup.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import {
   expectZero,

@@ -4,8 +4,8 @@
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
-import { findAccountsInSstables } from '../cluster/management.ts';
-import type { TestNode } from '../cluster/plan.ts';
+import { findAccountsInSstables } from '../../rigs/cassandra/management.ts';
+import type { TestNode } from '../../rigs/cassandra/plan.ts';
 import { waitForHintDelivery } from '../environment/environment.ts';
 import { expectZero, type Finding, type ScenarioContext, type ScenarioResult, scaled } from '../scenario.ts';
 import { REQUESTS_PER_SECOND, startLoad, summarizeLoad } from '../services/load.ts';

@@ -24,8 +24,8 @@ import {
   enableHints,
   scheduleRepairs,
   takeOffline,
-} from '../cluster/management.ts';
-import { renewCertificates } from '../cluster/secrets.ts';
+} from '../../rigs/cassandra/management.ts';
+import { renewCertificates } from '../../rigs/cassandra/secrets.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
 import { openWithShortTtls, shortenGcGrace } from '../environment/short-ttls.ts';

@@ -20,10 +20,10 @@ import {
   enableHints,
   takeOffline,
   waitUntilSeenDown,
-} from '../cluster/management.ts';
-import type { TestNode } from '../cluster/plan.ts';
-import { changeSchema } from '../cluster/schema.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+} from '../../rigs/cassandra/management.ts';
+import type { TestNode } from '../../rigs/cassandra/plan.ts';
+import { changeSchema } from '../../rigs/cassandra/schema.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 import { type ScenarioEnvironment, waitForHintDelivery } from '../environment/environment.ts';
 import type { OperatorSession } from '../environment/operator.ts';
 import { LONGEST_TTL_MS, shortenGcGrace } from '../environment/short-ttls.ts';

@@ -7,8 +7,8 @@ import type { DataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import type { BoxPorts } from '../../../app/box/network/ports.ts';
 import { loadBoxConfig } from '../../../app/box/options/options.ts';
 import { planBox, type Role } from '../../../app/box/plan/roles.ts';
-import { ACCOUNTS_HOST } from '../cluster/plan.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
+import { ACCOUNTS_HOST } from '../../rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 
 /** All regions share one public URL. A Hawk signature covers the host name, so this lets a client switch regions. */
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;

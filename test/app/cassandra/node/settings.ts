@@ -1,8 +1,8 @@
 /** Valid settings of one Cassandra node, for tests to override. */
 
 import { join } from 'node:path';
-import type { TestNode } from '../../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import type { TestNode } from '../../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 
 export const RING_NODE = {
   RING_NODE_NAME: 'ring-1',

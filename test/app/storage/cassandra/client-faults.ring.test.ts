@@ -8,10 +8,10 @@ import type { Confirmations } from '../../../../app/storage/cassandra/confirmati
 import { connectCassandra } from '../../../../app/storage/cassandra/connect.ts';
 import { findCassandraFailure } from '../../../../app/storage/cassandra/errors.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
-import { simulateFullDisk } from '../../../../tools/prove/cluster/management.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
 import { createRandom } from '../../../../tools/prove/workload/random.ts';
+import { simulateFullDisk } from '../../../../tools/rigs/cassandra/management.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';

@@ -16,7 +16,7 @@ import type { Migration } from '../../../../app/storage/cassandra/migrations/tab
 import { checkSchema } from '../../../../app/storage/cassandra/schema-version.ts';
 import { enableSecurity, isSecurityEnabled } from '../../../../app/storage/cassandra/security-gate.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { eventually } from '../../../support/until.ts';
 

@@ -3,8 +3,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { takeSnapshot } from '../../../../tools/prove/cluster/management.ts';
-import type { TestNode } from '../../../../tools/prove/cluster/plan.ts';
+import { takeSnapshot } from '../../../../tools/rigs/cassandra/management.ts';
+import type { TestNode } from '../../../../tools/rigs/cassandra/plan.ts';
 import { runAccountLifecycle, secretsIn } from '../../../support/account-lifecycle.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { readSstable } from '../../../support/cassandra/sstable.ts';

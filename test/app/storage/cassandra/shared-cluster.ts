@@ -3,9 +3,9 @@
 import { afterAll, beforeAll, jest } from '@jest/globals';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { connectCassandra } from '../../../../app/storage/cassandra/connect.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
 import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { withFastClock } from './test-store.ts';
 

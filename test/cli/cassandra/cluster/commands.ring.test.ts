@@ -1,8 +1,8 @@
 /** Tests `cluster`, `region`, `ring` and `doctor` on a dedicated cluster with one node in each of two regions. */
 
 import { afterAll, beforeAll } from '@jest/globals';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { migrateCases } from '../../../app/storage/cassandra/migrate-cases.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { fenceCases } from '../region/fence-cases.ts';

@@ -8,7 +8,7 @@ import { createCa } from '../../../../app/platform/certificates/certificates.ts'
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import type { ClusterTarget } from '../../../../cli/cassandra/cluster/target.ts';
 import { checkCassandra } from '../../../../cli/doctor/cassandra.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 
 const MS_MAX = 60_000;
 

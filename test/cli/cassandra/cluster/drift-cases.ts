@@ -7,7 +7,7 @@ import { openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import { initializeCluster } from '../../../../app/cassandra/admin/initialize-cluster.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import { type ClusterTarget, readAllLogins } from '../../../../cli/cassandra/cluster/target.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 
 const MS_MAX = 240_000;

@@ -13,8 +13,8 @@ import { MIGRATIONS, migrationTitle } from '../../../../app/storage/cassandra/mi
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import { readAllLogins } from '../../../../cli/cassandra/cluster/target.ts';
 import { checkCassandra } from '../../../../cli/doctor/cassandra.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../../tools/prove/cluster/use-cluster.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 
 const RUNS_MAX = 40;

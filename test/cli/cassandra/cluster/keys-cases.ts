@@ -13,8 +13,8 @@ import { type CassandraDriver, connectDriver } from '../../../../app/storage/cas
 import { caSecretSchema } from '../../../../cli/aws/secrets/ca-secret.ts';
 import { openFileStore } from '../../../../cli/keys/file-store.ts';
 import { clusterSecrets } from '../../../../cli/keys/target.ts';
-import type { TestNode } from '../../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import type { TestNode } from '../../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { closeConnections } from '../../../support/cassandra/close-connections.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { until } from '../../../support/until.ts';

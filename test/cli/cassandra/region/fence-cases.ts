@@ -4,8 +4,8 @@ import { afterAll, describe, expect, test } from '@jest/globals';
 import { type CqlSession, openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import { type FenceOptions, fenceAndPrint } from '../../../../cli/cassandra/region/fence.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../../tools/prove/cluster/use-cluster.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 
 const MS_MAX = 60_000;

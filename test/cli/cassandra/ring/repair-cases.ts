@@ -4,10 +4,10 @@ import { describe, expect, test } from '@jest/globals';
 import { openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import { HINT_WINDOW_MS } from '../../../../app/cassandra/node/configuration/description.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
-import { runDailyPaxosRepair } from '../../../../tools/prove/cluster/daily-repair.ts';
-import { scheduleRepairs, setHintWindow } from '../../../../tools/prove/cluster/management.ts';
-import type { TestNode } from '../../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import { runDailyPaxosRepair } from '../../../../tools/rigs/cassandra/daily-repair.ts';
+import { scheduleRepairs, setHintWindow } from '../../../../tools/rigs/cassandra/management.ts';
+import type { TestNode } from '../../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { until } from '../../../support/until.ts';
 

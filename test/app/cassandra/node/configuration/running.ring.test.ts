@@ -17,9 +17,9 @@ import {
   MANAGEMENT_ORIGIN,
   type ManagementClient,
 } from '../../../../../app/cassandra/node/management/client.ts';
-import type { TestNode } from '../../../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/prove/cluster/use-cluster.ts';
+import type { TestNode } from '../../../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/rigs/cassandra/use-cluster.ts';
 import { describeRing } from '../../../../support/cassandra/describe-ring.ts';
 
 /** Allows for a host that is busy running a cluster. */

@@ -13,9 +13,9 @@ import {
   jmxExec,
   type ManagementClient,
 } from '../../../../../app/cassandra/node/management/client.ts';
-import type { TestNode } from '../../../../../tools/prove/cluster/plan.ts';
-import type { TestCluster } from '../../../../../tools/prove/cluster/test-cluster.ts';
-import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/prove/cluster/use-cluster.ts';
+import type { TestNode } from '../../../../../tools/rigs/cassandra/plan.ts';
+import type { TestCluster } from '../../../../../tools/rigs/cassandra/test-cluster.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/rigs/cassandra/use-cluster.ts';
 import { describeRing } from '../../../../support/cassandra/describe-ring.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 import { until } from '../../../../support/until.ts';

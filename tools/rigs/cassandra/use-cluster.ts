@@ -97,7 +97,7 @@ async function startSupervisor(runFolder: string, request: SupervisorRequest): P
   const files = runFiles(runFolder);
   await writeFile(files.request, JSON.stringify(request));
   const log = openSync(files.log, 'a');
-  const program = join(process.cwd(), 'tools/prove/cluster/supervisor.ts');
+  const program = join(process.cwd(), 'tools/rigs/cassandra/supervisor.ts');
   const args = ['--disable-warning=ExperimentalWarning', program, runFolder];
   const supervisor = spawn(process.execPath, args, { detached: true, stdio: ['ignore', log, log] });
   closeSync(log);

@@ -6,12 +6,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, expect, test } from '@jest/globals';
-import { listNamespaces } from '../../../../tools/prove/cluster/network.ts';
-import type { TestClusterDescription } from '../../../../tools/prove/cluster/plan.ts';
-import { identityOf, isAlive, type ProcessIdentity } from '../../../../tools/prove/cluster/process-identity.ts';
-import { runFiles } from '../../../../tools/prove/cluster/run-files.ts';
-import { supervisorClient } from '../../../../tools/prove/cluster/supervisor-client.ts';
-import { startTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
+import { listNamespaces } from '../../../../tools/rigs/cassandra/network.ts';
+import type { TestClusterDescription } from '../../../../tools/rigs/cassandra/plan.ts';
+import { identityOf, isAlive, type ProcessIdentity } from '../../../../tools/rigs/cassandra/process-identity.ts';
+import { runFiles } from '../../../../tools/rigs/cassandra/run-files.ts';
+import { supervisorClient } from '../../../../tools/rigs/cassandra/supervisor-client.ts';
+import { startTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { signalProcess } from '../../../../tools/rigs/processes.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { until } from '../../../support/until.ts';
@@ -44,7 +44,7 @@ function kill(pid: number): void {
 }
 
 async function spawnOwner(): Promise<Owned> {
-  const program = join(process.cwd(), 'test/tools/prove/cluster/children/ring-owner.ts');
+  const program = join(process.cwd(), 'test/tools/rigs/cassandra/children/ring-owner.ts');
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

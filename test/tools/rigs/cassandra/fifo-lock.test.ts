@@ -1,7 +1,7 @@
 /** Tests the lock on the shared test cluster. */
 
 import { expect, test } from '@jest/globals';
-import { createFifoLock } from '../../../../tools/prove/cluster/fifo-lock.ts';
+import { createFifoLock } from '../../../../tools/rigs/cassandra/fifo-lock.ts';
 
 test('grants the lock in FIFO order, and only after the cluster has been reset', async () => {
   const events: string[] = [];

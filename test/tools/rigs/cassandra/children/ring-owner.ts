@@ -1,7 +1,7 @@
 /** Child process that starts a private two-node cluster, prints its directory, and waits to be killed. */
 
 import { dirname } from 'node:path';
-import { startTestCluster } from '../../../../../tools/prove/cluster/use-cluster.ts';
+import { startTestCluster } from '../../../../../tools/rigs/cassandra/use-cluster.ts';
 
 const ring = await startTestCluster({ nodesPerRegion: 1, begins: 'bare' });
 // Not `ring.start`, which would wait until they serve.
