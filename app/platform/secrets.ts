@@ -3,10 +3,10 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, readFile, stat } from 'node:fs/promises';
 import * as z from 'zod';
-import { secretReference } from './config.ts';
 import { describeFileError } from './file-errors.ts';
 import { redactSecretPath } from './redact.ts';
 import { isSecretMode } from './secret-file.ts';
+import { secretReference } from './setting-types.ts';
 import { decodeText, describeIssues, parseUserJson } from './user-json.ts';
 
 /** A secret is unreadable or invalid. The message never contains its value. */

@@ -4,17 +4,17 @@
  */
 
 import * as z from 'zod';
+import type { ReportIssue } from '../platform/config.ts';
+import { DAY_MS } from '../platform/durations.ts';
+import { withRolePrefix } from '../platform/service-settings.ts';
 import {
   absolutePath,
   addresses,
   fixedPort,
   integerFrom,
-  type ReportIssue,
   regionName,
   secretReference,
-  withRolePrefix,
-} from '../platform/config.ts';
-import { DAY_MS } from '../platform/durations.ts';
+} from '../platform/setting-types.ts';
 import { mysqlUrl } from './mysql/login.ts';
 
 const CONTACT_POINTS_MAX = 12;

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { isLoopback, withoutBrackets } from '../../platform/addresses.ts';
-import { pastedUrl } from '../../platform/config.ts';
+import { pastedUrl } from '../../platform/setting-types.ts';
 
 /** The value of `--accounts` for Mozilla's service, which Firefox uses by default. */
 export const MOZILLA_ACCOUNTS = 'mozilla';

@@ -7,6 +7,7 @@
 
 import { relative } from 'node:path';
 import * as z from 'zod';
+import { nonEmptySignUpSettings } from '../../domain/accounts/sign-up-policy.ts';
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
 import { isLoopback, isLoopbackUrl, localUrlHost } from '../../platform/addresses.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/config.ts';
@@ -273,8 +274,12 @@ function withDefaultUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Co
  * @throws ConfigError that lists every invalid variable with its received and allowed values.
  */
 export function readBoxConfig(environment: Environment): BoxConfig {
-  const suggestions = Object.entries(BOX_OPTIONS).map(([name, { flags }]) => [guessedVariable(flags), name]);
-  return withDefaultUrls(readConfig('BOX_', BOX_SETTINGS, environment, Object.fromEntries(suggestions)));
+  const guesses = Object.entries(BOX_OPTIONS).map(([name, { flags }]) => [guessedVariable(flags), name]);
+  const options = {
+    suggestions: Object.fromEntries(guesses),
+    validateEmpty: nonEmptySignUpSettings('BOX_', environment),
+  };
+  return withDefaultUrls(readConfig('BOX_', BOX_SETTINGS, environment, options));
 }
 
 /** Returns the variable that an operator would derive from an option: BOX_ALLOW for `--allow <list>`. */

@@ -5,19 +5,18 @@
 
 import * as z from 'zod';
 import { tag } from '../../host/boot/config.ts';
+import { type Environment, readConfig } from '../../platform/config.ts';
 import {
   absolutePath,
   addresses,
-  type Environment,
   fixedPort,
   integerFrom,
   ipv4,
   oneOf,
-  readConfig,
   regionName,
   secretReference,
   text,
-} from '../../platform/config.ts';
+} from '../../platform/setting-types.ts';
 
 const SEEDS_MAX = 12;
 

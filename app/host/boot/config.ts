@@ -1,8 +1,9 @@
 /** Settings for `machine.js attach`, which attaches an instance's volume and Elastic IP. */
 
 import * as z from 'zod';
-import { absolutePath, type Environment, integerFrom, readConfig, text } from '../../platform/config.ts';
+import { type Environment, readConfig } from '../../platform/config.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
+import { absolutePath, integerFrom, text } from '../../platform/setting-types.ts';
 
 /** An EC2 tag that identifies one resource of its type in a zone. */
 export const tag = text('a tag as KEY=VALUE, each of letters, digits and _.:/@-', (value) =>

@@ -1,15 +1,14 @@
 /** The configuration schema of the dbwriter, the only service that writes to the account store. */
 
 import * as z from 'zod';
-import { allowlist } from '../../domain/accounts/sign-up-policy.ts';
+import { allowlist, nonEmptySignUpSettings } from '../../domain/accounts/sign-up-policy.ts';
 import { isLoopback } from '../../platform/addresses.ts';
+import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/config.ts';
+import { DAY_MS } from '../../platform/durations.ts';
+import { checkTlsFiles, developmentOrProduction, serviceSettings } from '../../platform/service-settings.ts';
 import {
   absolutePath,
   addressRanges,
-  checkTlsFiles,
-  createIssueReporter,
-  developmentOrProduction,
-  type Environment,
   flag,
   hostname,
   httpUrl,
@@ -17,14 +16,10 @@ import {
   mailAddress,
   oneOf,
   port,
-  type ReportIssue,
-  readConfig,
   regionName,
   secretReference,
-  serviceSettings,
   sesConfigurationSet,
-} from '../../platform/config.ts';
-import { DAY_MS } from '../../platform/durations.ts';
+} from '../../platform/setting-types.ts';
 import { checkReplication, mysqlReplicated } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 
@@ -216,5 +211,6 @@ function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void 
  * @throws a single ConfigError that lists each invalid variable, its value and the allowed values.
  */
 export function readDbwriterConfig(environment: Environment): DbwriterConfig {
-  return readConfig('DBWRITER_', DBWRITER_SETTINGS, environment);
+  const validateEmpty = nonEmptySignUpSettings('DBWRITER_', environment);
+  return readConfig('DBWRITER_', DBWRITER_SETTINGS, environment, { validateEmpty });
 }

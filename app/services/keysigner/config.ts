@@ -1,20 +1,10 @@
 /** The configuration schema of the keysigner, the service that signs certificates and access tokens. */
 
 import * as z from 'zod';
-import {
-  checkTlsFiles,
-  createIssueReporter,
-  type Environment,
-  flag,
-  httpUrl,
-  integerFrom,
-  oneOf,
-  readConfig,
-  regionName,
-  secretReference,
-  serviceSettings,
-} from '../../platform/config.ts';
+import { createIssueReporter, type Environment, readConfig } from '../../platform/config.ts';
 import { DAY_MS } from '../../platform/durations.ts';
+import { checkTlsFiles, serviceSettings } from '../../platform/service-settings.ts';
+import { flag, httpUrl, integerFrom, oneOf, regionName, secretReference } from '../../platform/setting-types.ts';
 
 const KMS_KEYS_MAX = 4;
 

@@ -4,19 +4,18 @@
  */
 
 import * as z from 'zod';
+import { type Environment, readConfig } from '../../platform/config.ts';
+import { logLevel } from '../../platform/service-settings.ts';
 import {
   absolutePath,
-  type Environment,
   hostname,
   httpUrl,
   integerFrom,
-  logLevel,
   port,
-  readConfig,
   regionName,
   secretReference,
   text,
-} from '../../platform/config.ts';
+} from '../../platform/setting-types.ts';
 
 const RETENTION_DAYS_MAX = 90;
 /** The minimum queue size, which is several times the size of one write batch. */

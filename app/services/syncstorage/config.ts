@@ -2,17 +2,9 @@
 
 import * as z from 'zod';
 import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
-import {
-  absolutePath,
-  checkTlsFiles,
-  createIssueReporter,
-  type Environment,
-  httpUrl,
-  integerFrom,
-  readConfig,
-  secretReference,
-  serviceSettings,
-} from '../../platform/config.ts';
+import { createIssueReporter, type Environment, readConfig } from '../../platform/config.ts';
+import { checkTlsFiles, serviceSettings } from '../../platform/service-settings.ts';
+import { absolutePath, httpUrl, integerFrom, secretReference } from '../../platform/setting-types.ts';
 import { mysqlUrl } from '../../storage/mysql/login.ts';
 import { INTERNAL_LIMITS, MIB } from './limits.ts';
 

@@ -4,25 +4,25 @@ import * as z from 'zod';
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import { addedClients } from '../../domain/oauth/clients.ts';
 import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
+import { createIssueReporter, type Environment, readConfig } from '../../platform/config.ts';
+import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
+import {
+  callSettings,
+  checkTlsFiles,
+  developmentOrProduction,
+  serviceSettings,
+  withRolePrefix,
+} from '../../platform/service-settings.ts';
 import {
   absolutePath,
   addressRanges,
-  callSettings,
-  checkTlsFiles,
-  createIssueReporter,
-  developmentOrProduction,
-  type Environment,
   flag,
   hostname,
   httpUrl,
   integerFrom,
   oneOf,
-  readConfig,
   secretReference,
-  serviceSettings,
-  withRolePrefix,
-} from '../../platform/config.ts';
-import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
+} from '../../platform/setting-types.ts';
 import { checkReplication, replicaSettings } from '../../storage/mysql/replication/settings.ts';
 import { CONFIRMATION_SETTINGS, checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 

@@ -3,8 +3,8 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { text } from '../../platform/config.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
+import { text } from '../../platform/setting-types.ts';
 import { decodeText } from '../../platform/user-json.ts';
 
 const DEFAULT_PORT = 3306;
