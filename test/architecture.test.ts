@@ -14,7 +14,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   platform: [],
   'domain/accounts': ['platform/durations.ts', 'platform/validity-period.ts'],
   'domain/browserid': ['platform/json-depth.ts'],
-  'domain/oauth': [],
+  'domain/oauth': ['platform/json-depth.ts'],
   'domain/password-history': [],
   'domain/assignments': ['platform/hmac.ts'],
   storage: ['platform', 'domain/accounts', 'domain/assignments', 'domain/browserid', 'domain/oauth'],

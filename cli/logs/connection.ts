@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { buildConnector, Client } from 'undici';
+import { tryParseJson } from '../../app/platform/json-depth.ts';
 import {
   type AwsRequest,
   createRequestSigner,
@@ -124,12 +125,4 @@ function createConnection(baseUrl: URL, { client, sign, close }: ConnectionDeps)
       await close();
     },
   };
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

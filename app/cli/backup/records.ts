@@ -9,6 +9,7 @@
 import { randomBytes } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
 import * as z from 'zod';
+import { tryParseJson } from '../../platform/json-depth.ts';
 import { isUnfinished, parseMetaGlobal } from '../../services/syncstorage/lease/meta-global.ts';
 import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
 import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-history/schema.ts';
@@ -136,7 +137,7 @@ function renewSyncIds(database: DatabaseSync): void {
   const selectPayload = database.prepare('SELECT payload FROM main.records WHERE collection = ? AND id = ?');
   const updatePayload = database.prepare('UPDATE main.records SET payload = ? WHERE collection = ? AND id = ?');
   const read = <Value>(collection: number, id: string, schema: z.ZodType<Value>) =>
-    schema.safeParse(tryParseJson(selectPayload.get(collection, id)?.['payload'])).data;
+    schema.safeParse(tryParseJson(String(selectPayload.get(collection, id)?.['payload']))).data;
   for (const { number } of database.prepare("SELECT number FROM main.collections WHERE name = 'meta'").all()) {
     const collection = Number(number);
     const metaGlobal = read(collection, 'global', globalSchema);
@@ -149,13 +150,5 @@ function renewSyncIds(database: DatabaseSync): void {
     const engineSyncIds = read(collection, 'syncids', syncIdsSchema);
     if (engineSyncIds?.globalSyncID === metaGlobal.syncID)
       updatePayload.run(JSON.stringify({ ...engineSyncIds, globalSyncID: syncID }), collection, 'syncids');
-  }
-}
-
-function tryParseJson(text: unknown): unknown {
-  try {
-    return JSON.parse(String(text));
-  } catch {
-    return undefined;
   }
 }

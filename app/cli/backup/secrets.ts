@@ -16,6 +16,7 @@ import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-account
 import { USER_NOTES_FILE } from '../../box/users/notes.ts';
 import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
+import { tryParseJson } from '../../platform/json-depth.ts';
 import { decodeText } from '../../platform/user-json.ts';
 import { createKeySet } from '../../services/keysigner/key-set.ts';
 
@@ -164,12 +165,4 @@ async function readText(file: string): Promise<string> {
 
 function writeJson(file: string, value: unknown): Promise<void> {
   return writeFile(file, JSON.stringify(value), { mode: 0o600 });
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

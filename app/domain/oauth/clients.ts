@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import { tryParseJson } from '../../platform/json-depth.ts';
 import {
   ANDROID_ID,
   DESKTOP_ID,
@@ -85,7 +86,7 @@ export const addedClients = z
   .string()
   .max(65_536)
   .transform((text, context) => {
-    const parsed = z.array(CLIENT).max(CLIENTS_MAX).safeParse(parseJson(text));
+    const parsed = z.array(CLIENT).max(CLIENTS_MAX).safeParse(tryParseJson(text));
     if (parsed.success && hasUniqueIds(parsed.data)) return parsed.data;
     const { issues = [] } = parsed.error ?? {};
     const errors = issues.map(({ path, message }) => `${path.join('.') || 'the list'}: ${message}`);
@@ -119,12 +120,4 @@ function isRedirectUri(text: string): boolean {
   if (url.protocol === 'https:') return true;
   if (url.protocol === 'http:') return ['127.0.0.1', 'localhost', '[::1]'].includes(url.hostname);
   return url.protocol.includes('.');
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
