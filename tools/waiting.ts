@@ -5,7 +5,7 @@ import { systemClock } from '../cli/project/this-process.ts';
 
 interface WaitOptions {
   readonly timeoutMs: number;
-  readonly everyMs: number;
+  readonly intervalMs: number;
 }
 
 /**
@@ -13,10 +13,10 @@ interface WaitOptions {
  * @throws Error with the last problem as its message, after the timeout.
  */
 export async function waitWhile(
-  { timeoutMs, everyMs }: WaitOptions,
+  { timeoutMs, intervalMs }: WaitOptions,
   findProblem: () => string | undefined | Promise<string | undefined>,
 ): Promise<void> {
-  const options = { timeoutMs, intervalMs: everyMs, clock: systemClock };
+  const options = { timeoutMs, intervalMs: intervalMs, clock: systemClock };
   const read = async () => findProblem();
   const problem = await poll(options, read, (found) => found === undefined);
   if (problem !== undefined) throw new Error(problem);

@@ -6,11 +6,11 @@ class CallTimedOut extends Error {
 }
 
 /**
- * Caches a function's result or error for `everyMs`. Callers wait at most `timeoutMs`, and a pending call is not
+ * Caches a function's result or error for `intervalMs`. Callers wait at most `timeoutMs`, and a pending call is not
  * repeated until it times out.
  */
 export function cachedCall<Result>(
-  { everyMs, timeoutMs, now }: { everyMs: number; timeoutMs: number; now: () => number },
+  { intervalMs, timeoutMs, now }: { intervalMs: number; timeoutMs: number; now: () => number },
   call: () => Promise<Result>,
 ): () => Promise<Result> {
   let calledAt = Number.NEGATIVE_INFINITY;
@@ -18,7 +18,7 @@ export function cachedCall<Result>(
   let settled = true;
   return () => {
     // A clock that was set back must not extend the cache's lifetime.
-    if (result === undefined || (settled && Math.abs(now() - calledAt) >= everyMs)) {
+    if (result === undefined || (settled && Math.abs(now() - calledAt) >= intervalMs)) {
       calledAt = now();
       settled = false;
       result = withTimeout(call(), timeoutMs).finally(() => {

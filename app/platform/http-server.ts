@@ -172,7 +172,10 @@ export function registerProbes(
     isReady?: () => boolean;
   },
 ): void {
-  const check = cachedCall({ everyMs: 1000, timeoutMs: HEARTBEAT_TIMEOUT_MS, now: () => performance.now() }, heartbeat);
+  const check = cachedCall(
+    { intervalMs: 1000, timeoutMs: HEARTBEAT_TIMEOUT_MS, now: () => performance.now() },
+    heartbeat,
+  );
   for (const prefix of new Set(['', pathPrefix])) {
     app.get(`${prefix}/__lbheartbeat__`, async (_request, reply) => {
       if (app.isDraining()) return reply.code(503).send({ draining: true });

@@ -64,12 +64,12 @@ function commonFields(): string {
   return `${stdTimeFunctions.isoTime()},"id":"${nextId()}"${requestIdField}`;
 }
 
-/** Throttles a log message. @returns a function that returns true on the first call, then at most once per `everyMs` */
-export function createLogThrottle({ everyMs, now }: { everyMs: number; now: () => number }): () => boolean {
+/** Throttles a log message. @returns a function that returns true on the first call, then at most once per `intervalMs` */
+export function createLogThrottle({ intervalMs, now }: { intervalMs: number; now: () => number }): () => boolean {
   let writtenAt = Number.NEGATIVE_INFINITY;
   return () => {
     // A clock that was set back must not silence the message.
-    if (Math.abs(now() - writtenAt) < everyMs) return false;
+    if (Math.abs(now() - writtenAt) < intervalMs) return false;
     writtenAt = now();
     return true;
   };

@@ -77,12 +77,12 @@ export function metricsOf(log: Log): Metrics {
 }
 
 /** Logs the metrics once a minute. @returns a function that flushes them and stops the timer */
-export function logMetrics(log: Log, registry = metricsOf(log), everyMs = LOG_INTERVAL_MS): () => void {
+export function logMetrics(log: Log, registry = metricsOf(log), intervalMs = LOG_INTERVAL_MS): () => void {
   const flush = () => {
     const snapshot = registry.take();
     if (Object.keys(snapshot).length > 0) log.info({ figures: snapshot }, 'figures');
   };
-  const timer = setInterval(flush, everyMs);
+  const timer = setInterval(flush, intervalMs);
   timer.unref();
   return () => {
     clearInterval(timer);

@@ -53,7 +53,7 @@ export async function poll<Value>(
 export interface DeadlineOptions {
   /** The deadline in milliseconds, on the clock of `now`. */
   readonly endsAt: number;
-  readonly pollEveryMs: number;
+  readonly intervalMs: number;
   readonly now: () => number;
 }
 
@@ -63,7 +63,7 @@ export interface DeadlineOptions {
  * @returns the value, or undefined if the last attempt found none.
  */
 export async function pollUntil<Result>(
-  { endsAt, pollEveryMs, now }: DeadlineOptions,
+  { endsAt, intervalMs, now }: DeadlineOptions,
   check: () => Promise<Result | undefined>,
 ): Promise<Result | undefined> {
   for (;;) {
@@ -71,7 +71,7 @@ export async function pollUntil<Result>(
     const isLastAttempt = remainingMs <= 0;
     const result = await check();
     if (result !== undefined || isLastAttempt) return result;
-    await sleep(Math.min(pollEveryMs, remainingMs));
+    await sleep(Math.min(intervalMs, remainingMs));
   }
 }
 

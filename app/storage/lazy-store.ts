@@ -57,7 +57,7 @@ export function createLazyStore<Store extends Closable>(
   let opened: Store | undefined;
   let opening: Promise<Store> | undefined;
   let lastFailure = { at: Number.NEGATIVE_INFINITY, retryMs: RETRY_MS, refusal: toOpenError(undefined) };
-  const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now });
+  const mayLog = createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now });
   let closed = false;
 
   const openOnce = async (): Promise<Store> => {

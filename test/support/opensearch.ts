@@ -23,7 +23,7 @@ export async function useOpenSearch(): Promise<string> {
     result = readStartResult(folder);
     return result !== '';
   };
-  await until('OpenSearch', hasResult, { timeoutMs: OPENSEARCH_START_TIMEOUT_MS, everyMs: 100 });
+  await until('OpenSearch', hasResult, { timeoutMs: OPENSEARCH_START_TIMEOUT_MS, intervalMs: 100 });
   if (!result.startsWith('http')) throw new Error(result);
   return result;
 }

@@ -13,16 +13,16 @@ const RETRY_EVERY_MS = 100;
 export function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  { timeoutMs = WAIT_TIMEOUT_MS, everyMs = POLL_EVERY_MS } = {},
+  { timeoutMs = WAIT_TIMEOUT_MS, intervalMs = POLL_EVERY_MS } = {},
 ): Promise<void> {
-  return waitUntil(what, condition, { timeoutMs, everyMs });
+  return waitUntil(what, condition, { timeoutMs, intervalMs });
 }
 
 /** Retries `attempt` until it does not throw, and returns its result. @throws its last error on timeout. */
 export async function eventually<Value>(
   attempt: () => Value | Promise<Value>,
-  { timeoutMs = WAIT_TIMEOUT_MS, everyMs = RETRY_EVERY_MS } = {},
+  { timeoutMs = WAIT_TIMEOUT_MS, intervalMs = RETRY_EVERY_MS } = {},
 ): Promise<Value> {
   const deadline = Date.now() + timeoutMs;
-  return retry(async () => attempt(), { shouldRetry: () => Date.now() <= deadline, pause: () => sleep(everyMs) });
+  return retry(async () => attempt(), { shouldRetry: () => Date.now() <= deadline, pause: () => sleep(intervalMs) });
 }

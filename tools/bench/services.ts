@@ -118,7 +118,7 @@ async function waitUntilHealthy({
   heartbeatUrl,
   managed,
 }: Role & { readonly managed: ManagedProcess }): Promise<void> {
-  await waitWhile({ timeoutMs: READY_TIMEOUT_MS, everyMs: POLL_INTERVAL_MS }, async () =>
+  await waitWhile({ timeoutMs: READY_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS }, async () =>
     (await isServing(heartbeatUrl)) ? undefined : `${name} did not become healthy${managed.outputTail()}`,
   );
 }

@@ -24,7 +24,7 @@ const ARRIVAL_TIMEOUT_MS = 120_000;
 /** The stop timeout of the agent's unit. */
 const STOP_TIMEOUT_MS = 20_000;
 /** For the start and the exit of the agent. The timeout only detects a hang. */
-const PROCESS_WAIT = { timeoutMs: 60_000, everyMs: 10 };
+const PROCESS_WAIT = { timeoutMs: 60_000, intervalMs: 10 };
 
 const PROGRAMS = join(process.cwd(), '.cache/log-agent');
 const LIBRARIES = join(PROGRAMS, 'usr/lib', `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`);
@@ -178,7 +178,7 @@ export async function untilArrived(server: RelpServer, lines: readonly string[])
       }
       return missing.size === 0;
     },
-    { timeoutMs: ARRIVAL_TIMEOUT_MS, everyMs: 100 },
+    { timeoutMs: ARRIVAL_TIMEOUT_MS, intervalMs: 100 },
   );
   return times;
 }

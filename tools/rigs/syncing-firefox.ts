@@ -63,5 +63,5 @@ export function syncs(firefox: TestFirefox): Promise<void> {
 }
 
 export function until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
-  return waitUntil(what, condition, { timeoutMs: WAIT_TIMEOUT_MS, everyMs: 200 });
+  return waitUntil(what, condition, { timeoutMs: WAIT_TIMEOUT_MS, intervalMs: 200 });
 }

@@ -6,7 +6,7 @@ import type { BackupScheduler } from './scheduler.ts';
 import type { BackupStatus } from './status.ts';
 
 /** The cache keeps strangers from loading the backup folder's disk. */
-const CACHE_OPTIONS = { everyMs: 2000, timeoutMs: 10_000, now: () => performance.now() };
+const CACHE_OPTIONS = { intervalMs: 2000, timeoutMs: 10_000, now: () => performance.now() };
 
 export function hasProblem({ failure, isOverdue, notices }: BackupStatus): boolean {
   return failure !== undefined || isOverdue || notices.length > 0;

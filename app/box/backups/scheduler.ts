@@ -58,11 +58,11 @@ interface SchedulerOptions {
   readonly now: () => number;
   readonly uptime: () => Uptime;
   /** @default ten seconds */
-  readonly pollIntervalMs?: number;
+  readonly intervalMs?: number;
 }
 
 export function createScheduler(options: SchedulerOptions): StartingScheduler {
-  const { folder, omissions, log, formatCommand, now, uptime, pollIntervalMs = POLL_INTERVAL_MS } = options;
+  const { folder, omissions, log, formatCommand, now, uptime, intervalMs = POLL_INTERVAL_MS } = options;
   const startedAt = now();
   const timeZone = readTimeZone(startedAt);
   const stopping = new AbortController();
@@ -187,7 +187,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       log.info(`the nightly backup runs at 0${NIGHTLY_HOUR}:00 in the time zone ${timeZone.nameAt(now())}`);
       if (timeZone.warning !== undefined) log.warn(timeZone.warning);
       logNewNotices();
-      if (!stopping.signal.aborted) timer = setInterval(poll, pollIntervalMs);
+      if (!stopping.signal.aborted) timer = setInterval(poll, intervalMs);
     },
     expectExit,
     stop: async () => {

@@ -57,7 +57,7 @@ export function createHealthChecker(
     };
   });
   const runAll = () => Promise.all(checkRunners.map((run) => run()));
-  return cachedCall({ everyMs: CACHE_MS, timeoutMs: 2 * CHECK_TIMEOUT_MS, now }, runAll);
+  return cachedCall({ intervalMs: CACHE_MS, timeoutMs: 2 * CHECK_TIMEOUT_MS, now }, runAll);
 }
 
 /** Serves the names of the failing checks as a JSON array, on loopback. @returns the URL */

@@ -59,7 +59,7 @@ interface WatchOptions {
   readonly local?: LocalStorage | undefined;
   readonly log: Log;
   /** The polling interval. @default five seconds */
-  readonly pollIntervalMs?: number;
+  readonly intervalMs?: number;
   /** How long to wait before activating the new secret of an unreachable node. @default one hour */
   readonly unreachableTimeoutMs?: number;
 }
@@ -80,7 +80,7 @@ interface PendingRotation {
  * does not apply to a node that has rejected the secret.
  */
 export function watchRotations(options: WatchOptions): Child {
-  const { reference, log, pollIntervalMs = POLL_INTERVAL_MS, unreachableTimeoutMs = UNREACHABLE_TIMEOUT_MS } = options;
+  const { reference, log, intervalMs = POLL_INTERVAL_MS, unreachableTimeoutMs = UNREACHABLE_TIMEOUT_MS } = options;
   const rotations = new Map<string, PendingRotation>();
   let isPolling = false;
   const pollNode = async (node: string, secret: string) => {
@@ -113,7 +113,7 @@ export function watchRotations(options: WatchOptions): Child {
       .finally(() => {
         isPolling = false;
       });
-  }, pollIntervalMs);
+  }, intervalMs);
   const stopPolling = () => clearInterval(timer);
   return { name: 'rotations', pid: () => undefined, expectExit: stopPolling, stop: async () => stopPolling() };
 }

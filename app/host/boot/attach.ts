@@ -17,7 +17,7 @@ interface AttachDeps extends Ec2Deps {
   readonly devicesFolder: string;
   readonly now: () => number;
   /** @default 2,000, because EC2 throttles API calls per account */
-  readonly pollEveryMs?: number;
+  readonly intervalMs?: number;
 }
 
 /** Runs {@link attach} with the settings in the environment. @throws ConfigError or AttachError */
@@ -39,9 +39,9 @@ export async function attachToThisInstance(log: Log): Promise<void> {
  * @throws AttachError
  */
 export async function attach(deps: AttachDeps, config: AttachConfig): Promise<void> {
-  const { ec2, log, devicesFolder, now, pollEveryMs = POLL_INTERVAL_MS } = deps;
+  const { ec2, log, devicesFolder, now, intervalMs = POLL_INTERVAL_MS } = deps;
   const { instanceId, zone } = deps.machine;
-  const pollOptions = { endsAt: now() + config.ATTACH_WAIT_MS_MAX, pollEveryMs, now };
+  const pollOptions = { endsAt: now() + config.ATTACH_WAIT_MS_MAX, intervalMs, now };
 
   const target = { tag: config.ATTACH_VOLUME_TAG, zone, instanceId };
   const { id: volumeId, snapshotId } = await attachVolume({ ec2, log }, target, pollOptions);

@@ -18,7 +18,7 @@ export interface FeedConsumer<Entry> {
   readonly onError?: (error: unknown) => void | Promise<void>;
   /** @default - names the consumer */
   readonly errorMessage?: string;
-  readonly everyMs: number;
+  readonly intervalMs: number;
   readonly batchSize: number;
   /** When the lease expires, another dbwriter takes over and redelivers from the last stored cursor. */
   readonly leaseMs: number;
@@ -30,7 +30,7 @@ export interface FeedConsumer<Entry> {
 export function startFeedConsumer<Entry extends { readonly cursor: string }>(
   consumer: FeedConsumer<Entry>,
 ): () => Promise<void> {
-  const { reader, store, read, deliver, onCaughtUp, onError, everyMs, batchSize, leaseMs, now, log } = consumer;
+  const { reader, store, read, deliver, onCaughtUp, onError, intervalMs, batchSize, leaseMs, now, log } = consumer;
   const holder = randomUUID();
 
   /** @returns whether there may be more entries. */
@@ -55,5 +55,5 @@ export function startFeedConsumer<Entry extends { readonly cursor: string }>(
       if (!signal.aborted) await onError(error);
     }
   };
-  return startPeriodicTask({ everyMs, work, errorMessage: consumer.errorMessage ?? `${reader} failed`, log });
+  return startPeriodicTask({ intervalMs, work, errorMessage: consumer.errorMessage ?? `${reader} failed`, log });
 }

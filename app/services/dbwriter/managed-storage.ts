@@ -84,7 +84,7 @@ interface NodeJobOptions {
   readonly now: () => number;
   readonly log: Log;
   /** Overrides the polling interval of the cleanup and the revocations. */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
 }
 
 /** @returns a stop function */

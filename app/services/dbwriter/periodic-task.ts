@@ -4,7 +4,7 @@ import type { Log } from '../../platform/log.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 
 interface PeriodicTask {
-  readonly everyMs: number;
+  readonly intervalMs: number;
   /** Should return promptly once the signal is aborted. */
   readonly work: (signal: AbortSignal) => Promise<void>;
   /** Logged when the task throws. StoreUnavailable is not logged, because the next run retries. */
@@ -13,7 +13,7 @@ interface PeriodicTask {
 }
 
 /** Starts the task. Runs never overlap. @returns a stop function that waits for the current run */
-export function startPeriodicTask({ everyMs, work, errorMessage, log }: PeriodicTask): () => Promise<void> {
+export function startPeriodicTask({ intervalMs, work, errorMessage, log }: PeriodicTask): () => Promise<void> {
   const stopping = new AbortController();
   let running: Promise<void> | undefined;
   const run = async () => {
@@ -27,7 +27,7 @@ export function startPeriodicTask({ everyMs, work, errorMessage, log }: Periodic
   };
   const timer = setInterval(() => {
     running ??= run();
-  }, everyMs);
+  }, intervalMs);
   timer.unref();
   return async () => {
     stopping.abort();

@@ -31,5 +31,5 @@ export function startPruning({
     }
     if (rows > 0) log.info({ rows }, 'pruned');
   };
-  return startPeriodicTask({ everyMs: INTERVAL_MS, work: prune, errorMessage: 'pruning failed', log });
+  return startPeriodicTask({ intervalMs: INTERVAL_MS, work: prune, errorMessage: 'pruning failed', log });
 }

@@ -20,9 +20,14 @@ export function toTlsOptions({ authority, certificate, privateKey }: LogCertific
  */
 export function watchCertificate(
   server: Server,
-  options: { readonly first: LogCertificate; readonly reference: string; readonly everyMs: number; readonly log: Log },
+  options: {
+    readonly first: LogCertificate;
+    readonly reference: string;
+    readonly intervalMs: number;
+    readonly log: Log;
+  },
 ): () => void {
-  const { reference, everyMs, log } = options;
+  const { reference, intervalMs, log } = options;
   let current = options.first;
   const reload = async () => {
     try {
@@ -35,6 +40,6 @@ export function watchCertificate(
       log.error({ err: error }, 'cannot reload the certificate: keeping the current one');
     }
   };
-  const timer = setInterval(reload, everyMs);
+  const timer = setInterval(reload, intervalMs);
   return () => clearInterval(timer);
 }

@@ -44,9 +44,9 @@ interface LineServer {
 
 /** Starts the server. @throws SecretUnavailable, or a listen error such as EADDRINUSE */
 export async function listenForLines(options: LineServerOptions): Promise<LineServer> {
-  const { host, port, certificate: reference, certificateReloadMs: everyMs = CERTIFICATE_RELOAD_MS, log } = options;
+  const { host, port, certificate: reference, certificateReloadMs: intervalMs = CERTIFICATE_RELOAD_MS, log } = options;
   const initialCertificate = await readRouterCertificate(reference);
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   const connections = new Map<TLSSocket, Promise<void>>();
   const evict = (socket: TLSSocket) =>
     socket.destroy(new RelpError(`connections buffer more than ${MAX_BUFFERED_BYTES} bytes: closing the largest`));
@@ -92,7 +92,7 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   server.on('error', (error) => {
     if (mayLog()) log.error({ err: error }, 'a sender could not connect');
   });
-  const stopWatching = watchCertificate(server, { first: initialCertificate, reference, everyMs, log });
+  const stopWatching = watchCertificate(server, { first: initialCertificate, reference, intervalMs, log });
   return {
     port: (server.address() as AddressInfo).port,
     close: async () => {

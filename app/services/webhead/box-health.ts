@@ -40,7 +40,7 @@ export function createBoxHealth({ url, stretcher, now }: BoxHealthOptions): BoxH
     );
     return (await json(response)) as readonly string[];
   };
-  const runChecks = cachedCall({ everyMs: CACHE_MS, timeoutMs: CHECK_TIMEOUT_MS, now }, async () => {
+  const runChecks = cachedCall({ intervalMs: CACHE_MS, timeoutMs: CHECK_TIMEOUT_MS, now }, async () => {
     const [failing, isStretcherUp] = await Promise.all([fetchFailingChecks(), stretcher.isUp()]);
     return isStretcherUp ? failing : [...failing, 'stretcher'];
   });

@@ -31,7 +31,7 @@ export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): 
 export function createProxyWatch({ proxies, log, now }: ProxyWatchOptions): (forwardedFor: unknown) => void {
   let streak = 0;
   let previousCount = proxies;
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now });
   return (forwardedFor) => {
     const observedCount = inferProxyCount(forwardedAddresses(forwardedFor), proxies);
     streak = observedCount === previousCount ? streak + 1 : 1;

@@ -140,7 +140,7 @@ function withFenceCheck(
 function createFailureLogger({ now, log }: Pick<ConnectOptions, 'now' | 'log'>) {
   const throttles = new Map<CassandraFailure['kind'], () => boolean>();
   return ({ kind, what, remedy }: CassandraFailure, error: unknown) => {
-    const mayLog = throttles.get(kind) ?? createLogThrottle({ everyMs: LOG_INTERVAL_MS, now });
+    const mayLog = throttles.get(kind) ?? createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now });
     throttles.set(kind, mayLog);
     if (mayLog())
       log.error({ fault: kind, reason: what, remedy, err: causeOf(error) }, 'Cassandra requests are failing');

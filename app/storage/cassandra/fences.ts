@@ -44,7 +44,7 @@ interface FencesOptions {
   readonly client: Pick<CassandraClient, 'read' | 'dataCentres'>;
   readonly log: Log;
   /** Poll interval. Jitter shortens it by up to 25%, so that services do not poll simultaneously. @default 2000 */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
 }
 
 const POLL_INTERVAL_MS = 2000;
@@ -61,7 +61,7 @@ export const SELECT_FENCES = "SELECT region, fenced, at, reason FROM picl.fences
  * region was fenced too, it finds out one poll after the partition heals.
  * @throws StoreUnavailable if the first read fails.
  */
-export async function openFences({ client, log, everyMs = POLL_INTERVAL_MS }: FencesOptions): Promise<Fences> {
+export async function openFences({ client, log, intervalMs = POLL_INTERVAL_MS }: FencesOptions): Promise<Fences> {
   let active: Fence | undefined;
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
@@ -90,7 +90,7 @@ export async function openFences({ client, log, everyMs = POLL_INTERVAL_MS }: Fe
         refresh()
           .catch(() => undefined)
           .finally(schedulePoll),
-      everyMs * (1 - Math.random() * MAX_JITTER),
+      intervalMs * (1 - Math.random() * MAX_JITTER),
     );
     timer.unref();
   };

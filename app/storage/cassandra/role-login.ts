@@ -59,8 +59,8 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
    * refers to these.
    */
   const credentialsByEndpoint = new Map<string, Credentials>();
-  const mayReload = createLogThrottle({ everyMs: RELOAD_INTERVAL_MS, now });
-  const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now });
+  const mayReload = createLogThrottle({ intervalMs: RELOAD_INTERVAL_MS, now });
+  const mayLog = createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now });
   let pendingReload: Promise<void> | undefined;
 
   const reload = async (isLoginRefused: boolean) => {

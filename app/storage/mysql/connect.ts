@@ -25,7 +25,7 @@ export const MYSQL_FEED = 'global';
 const WAIT_TIMEOUT_SECONDS = { writer: 10, reader: 120, operator: 600 } as const;
 /** The longest time until an endpoint resolves to the new writer. */
 const SWITCHOVER_MS = 300_000;
-const SECRET_RELOAD = { everyMs: 5000, timeoutMs: 2000, now: Date.now } as const;
+const SECRET_RELOAD = { intervalMs: 5000, timeoutMs: 2000, now: Date.now } as const;
 const OPERATOR_POOL = { connectionsMax: 4, waitingMax: 1024, idleMs: 60_000 } as const;
 
 /**

@@ -52,8 +52,8 @@ export function createWriteProbe(write: (options: { readonly isLarge: boolean })
     check: async () => {
       const at = performance.now();
       if (diskFull !== undefined && at - diskFull.at < DISK_FULL_HOLD_MS) throw cannotWrite(diskFull.error);
-      const everyMs = hasFailed ? PROBE_AFTER_FAILURE_MS : PROBE_EVERY_MS;
-      if (latest === undefined || at - latest.at >= everyMs) latest = { at, result: probe() };
+      const intervalMs = hasFailed ? PROBE_AFTER_FAILURE_MS : PROBE_EVERY_MS;
+      if (latest === undefined || at - latest.at >= intervalMs) latest = { at, result: probe() };
       await latest.result;
     },
     noteFailure: (error) => {

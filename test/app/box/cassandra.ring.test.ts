@@ -18,7 +18,7 @@ import { eventually } from '../../support/until.ts';
 
 /** Allows for a busy host and for downloading the jars on the first run. */
 const START_TIMEOUT_MS = 400_000;
-const POLLING = { timeoutMs: START_TIMEOUT_MS, everyMs: 500 };
+const POLLING = { timeoutMs: START_TIMEOUT_MS, intervalMs: 500 };
 const STOP_TIMEOUT_MS = 100_000;
 const FAILURE_TIMEOUT_MS = 60_000;
 const PASSWORD = 'a password of the ring';

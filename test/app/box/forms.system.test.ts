@@ -125,7 +125,7 @@ test('a user syncs without a route to the public URL, and the operator switches 
       const metrics = await (await fetch(`http://127.0.0.1:${ports.metrics}/metrics`)).text();
       return metrics.match(/^picl_idp_http_requests_total.*("PUT"|\/1\.0\/|unmatched).*/gm)?.sort() ?? [];
     };
-    await until('the metrics', async () => (await readCounts()).length >= 2, { everyMs: 200 });
+    await until('the metrics', async () => (await readCounts()).length >= 2, { intervalMs: 200 });
     expect(await readCounts()).toEqual([
       'picl_idp_http_requests_total{service="syncstorage",method="PUT",route="/sync/1.5/:uid/storage/:collection/:id",status="200"} 1',
       'picl_idp_http_requests_total{service="tokenserver",method="GET",route="/sync/1.0/:application/:version",status="200"} 1',
@@ -172,7 +172,7 @@ describe.each(FORMS)('in %s', (_name, form) => {
     expect(await storage.upload('a tab')).toBe(200);
     // This needs a call from the dbwriter to the storage service.
     await client.destroyAccount(ANA);
-    await until('the revocation', async () => (await storage.upload('a tab')) === 401, { everyMs: 200 });
+    await until('the revocation', async () => (await storage.upload('a tab')) === 401, { intervalMs: 200 });
     expect(proxied).toEqual([]);
   });
 

@@ -65,14 +65,14 @@ function runCheck(index: number) {
   return spawnSync('sh', ['-c', command], { env, encoding: 'utf8' });
 }
 
-const untilHealthy = () => until('the health check to pass', () => runCheck(0).status === 0, { everyMs: 500 });
+const untilHealthy = () => until('the health check to pass', () => runCheck(0).status === 0, { intervalMs: 500 });
 
 async function untilFailing(check: string): Promise<void> {
   const isFailing = () => {
     const { status, stdout } = runCheck(0);
     return status !== 0 && new RegExp(`"failing":.*"${check}"`).test(stdout) && !stdout.includes(folder);
   };
-  await until(`the check ${check} to fail`, isFailing, { everyMs: 500 });
+  await until(`the check ${check} to fail`, isFailing, { intervalMs: 500 });
   await until('its log line', () => box.output().includes(`"unwell":"${check}"`));
   expect((await fetch(`http://127.0.0.1:${ports.accounts}/__lbheartbeat__`)).status).toBe(200);
 }

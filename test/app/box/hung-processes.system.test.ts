@@ -30,7 +30,7 @@ const untilFailing = (failing: readonly string[] | undefined) =>
       const body = (await json(response)) as { readonly failing?: unknown };
       expect([response.statusCode, body.failing]).toEqual([failing === undefined ? 200 : 503, failing]);
     },
-    { timeoutMs: 60_000, everyMs: 250 },
+    { timeoutMs: 60_000, intervalMs: 250 },
   );
 
 async function expectFailureWhileStopped(pid: number | undefined, failing: readonly string[]): Promise<void> {

@@ -101,7 +101,7 @@ test(
     const token = await syncToken();
     await client().destroyAccount(ANA);
     const isEmpty = async () => inFile('records', 'SELECT uid FROM collections').length === 0;
-    await until('the deletion', isEmpty, { timeoutMs: 20_000, everyMs: 100 });
+    await until('the deletion', isEmpty, { timeoutMs: 20_000, intervalMs: 100 });
     expect(await upload(token, 'late')).toBe(401);
     inFile('accounts', 'UPDATE users SET replaced_at = 1 WHERE replaced_at IS NOT NULL');
     expect(await operate('purge')).toMatch(/^data of 2 users deleted, .* 0 failed\n$/);

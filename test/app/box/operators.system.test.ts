@@ -27,7 +27,7 @@ afterAll(async () => {
 }, STEP_MS);
 
 const untilRead = (holds: () => Promise<boolean>) =>
-  until('the new secret', holds, { timeoutMs: RELOAD_TIMEOUT_MS, everyMs: 200 });
+  until('the new secret', holds, { timeoutMs: RELOAD_TIMEOUT_MS, intervalMs: 200 });
 const operate = async (...parameters: string[]) => {
   const commands = [nodesCommand(), usersCommand(), secretsCommand(), purgeCommand()];
   const { code, stdout, stderr } = await runInProcess(commands, [...parameters, '--data', box.dataFolder]);

@@ -219,7 +219,7 @@ test(
     expect(giveSecrets(second, rotated.stdout)).toBe(2);
     second.secrets.shift();
     const isTaken = () => box.logs().includes(`"node":"${second.url}","msg":"a storage node accepted its new secret`);
-    await until('the new secret', isTaken, { timeoutMs: STEP_MS / 2, everyMs: 50 });
+    await until('the new secret', isTaken, { timeoutMs: STEP_MS / 2, intervalMs: 50 });
     expect(isTaken()).toBe(true);
     expect((await operate('secrets', 'show', second.url)).stderr).toBe('');
   },

@@ -92,7 +92,7 @@ async function follow(lines: number, unaskedMsMax: number, onLog = (_logged: rea
   const following = watchRotations({
     reference,
     log: pino({}, { write: capture }),
-    pollIntervalMs: 5,
+    intervalMs: 5,
     unreachableTimeoutMs: unaskedMsMax,
   });
   await until(`${lines} log lines`, () => logged.length >= lines).finally(() => following.stop());

@@ -7,7 +7,7 @@ import { createRestartBackoff } from '../../../app/platform/restart-backoff.ts';
 function setUp() {
   const asked: PromiseWithResolvers<number>[] = [];
   const clock = { now: 0 };
-  const ask = cachedCall({ everyMs: 1000, timeoutMs: 50, now: () => clock.now }, () => {
+  const ask = cachedCall({ intervalMs: 1000, timeoutMs: 50, now: () => clock.now }, () => {
     const result = Promise.withResolvers<number>();
     asked.push(result);
     return result.promise;

@@ -20,6 +20,6 @@ test('pollUntil tries once more after an attempt that ran past the deadline', as
     now += 30;
     return undefined;
   };
-  expect(await pollUntil({ endsAt: 50, pollEveryMs: 1, now: () => now }, slowCheck)).toBeUndefined();
+  expect(await pollUntil({ endsAt: 50, intervalMs: 1, now: () => now }, slowCheck)).toBeUndefined();
   expect(startTimes).toEqual([0, 30, 60]);
 });

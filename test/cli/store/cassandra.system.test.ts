@@ -32,7 +32,7 @@ import { eventually } from '../../support/until.ts';
 import { fill, OWNER, observe } from './sample.ts';
 import { asDbwriter, HOST, move, sqliteStore, type TestStore } from './stores.ts';
 
-const WAIT = { timeoutMs: 120_000, everyMs: 1000 };
+const WAIT = { timeoutMs: 120_000, intervalMs: 1000 };
 
 async function startCluster(cleanup: AsyncDisposableStack) {
   const folder = tempDir(memoryTmpdir());

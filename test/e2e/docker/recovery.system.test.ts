@@ -32,7 +32,7 @@ jest.setTimeout(1_800_000);
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'high water' };
 const LATER_LOGIN = { origin: 'https://trains.example', username: 'ana', password: 'platform nine' };
-const SLOW = { timeoutMs: 600_000, everyMs: 1000 };
+const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
 
 (hasFirefox() ? describe : describe.skip)('with Compose and 256 MB of memory', () => {
   const released = sourcesOf('0fb4384f');

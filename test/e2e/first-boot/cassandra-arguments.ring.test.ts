@@ -84,7 +84,7 @@ describeRing("a Cassandra node with production's arguments", () => {
     const target = ringFileTarget(cluster.file, { contact: undefined });
     const login = { ...(await target.login('operator')), username: DEFAULT_SUPERUSER, password: DEFAULT_SUPERUSER };
     // Cassandra creates the role ten seconds after it has joined.
-    const session = await eventually(() => openCqlSession(target.contact, login), { everyMs: 1000 });
+    const session = await eventually(() => openCqlSession(target.contact, login), { intervalMs: 1000 });
     const rows = await session.read('SELECT data_center, rack FROM system.local').finally(() => session.close());
     expect(rows).toEqual([{ data_center: 'us-east-1', rack: 'use1-az1' }]);
   });

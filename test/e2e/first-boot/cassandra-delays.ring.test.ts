@@ -100,7 +100,7 @@ describeRing("a Cassandra cluster with production's delays", () => {
         modes.add((await readNodeState(cluster.witness).catch(() => undefined))?.OperationMode);
         return hasEnded;
       };
-      await Promise.all([removal, until('the removal', recordMode, { timeoutMs: TEST_TIMEOUT_MS, everyMs: 1000 })]);
+      await Promise.all([removal, until('the removal', recordMode, { timeoutMs: TEST_TIMEOUT_MS, intervalMs: 1000 })]);
       expect([...modes]).toContain('LEAVING');
       for (const node of cluster.nodes)
         expect(Object.keys((await readNodeState(node)).EndpointToHostId)).not.toContain(cluster.witness.address);

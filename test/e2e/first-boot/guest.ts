@@ -5,7 +5,7 @@ import { eventually } from '../../support/until.ts';
 import type { TestRehearsal } from '../rehearsals/two-regions/rehearsal.ts';
 
 /** Without KVM, a boot takes minutes. */
-export const BOOT = { timeoutMs: 600_000, everyMs: 10_000 };
+export const BOOT = { timeoutMs: 600_000, intervalMs: 10_000 };
 
 export function guestOf(rehearsal: () => TestRehearsal, name: string) {
   /** Runs a shell script as root. @returns its output. @throws Error if it fails. */

@@ -27,7 +27,7 @@ const BYTES_BETWEEN_KILLS = 300_000;
 const LONG_LINES = 1500;
 const LONG_CHARACTERS = 8000;
 /** Repeated process restarts are slow on a loaded host. */
-const POLL_OPTIONS = { timeoutMs: 300_000, everyMs: 50 };
+const POLL_OPTIONS = { timeoutMs: 300_000, intervalMs: 50 };
 const TEST_TIMEOUT_MS = 1_800_000;
 
 const folder = tempDir();
@@ -143,7 +143,7 @@ const expectAllOnce = async () => {
     found = (await idsInSearch()) ?? [];
     return found.length >= written.length;
   };
-  await until('all lines to be indexed', allIndexed, { ...POLL_OPTIONS, everyMs: 1000 }).catch(
+  await until('all lines to be indexed', allIndexed, { ...POLL_OPTIONS, intervalMs: 1000 }).catch(
     async (cause: unknown) => {
       throw new Error(`${cause}\n${await describePipeline(new Set(found))}`, { cause });
     },

@@ -64,7 +64,7 @@ export function firefoxCases(on: OpenedPages): void {
     };
     const sessionsEnd = () =>
       until('one session is left', async () => (await client().attachedClients(sessionToken)).length <= 1, {
-        everyMs: 100,
+        intervalMs: 100,
       });
 
     test(

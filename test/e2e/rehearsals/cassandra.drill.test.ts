@@ -16,7 +16,7 @@ import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regi
 
 jest.setTimeout(2 * START_TIMEOUT_MS);
 
-const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 2000 };
+const SLOW_POLLING = { timeoutMs: 240_000, intervalMs: 2000 };
 
 let root = '';
 let rehearsal: TestRehearsal;

@@ -115,7 +115,7 @@ test('the old region rejoins as a replica, and gets the writer back', async () =
   const isBack = async () =>
     (await heartbeatSucceeds(rehearsal, `https://${FIRST_REGION}.accounts.mysqltest.idp.example.org`)) &&
     (await rehearsal.status()).machines.every(({ health }) => health === 'healthy');
-  await until('the old region to serve', isBack, { timeoutMs: 600_000, everyMs: 5000 });
+  await until('the old region to serve', isBack, { timeoutMs: 600_000, intervalMs: 5000 });
   users.push(await clients.signUp(FIRST_REGION));
   expect(await followRunbook('Move the MySQL writer', FIRST_REGION)).toContain('now has the writer');
   for (const user of users) await clients.expectIntact(FIRST_REGION, user);

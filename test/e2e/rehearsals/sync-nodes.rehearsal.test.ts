@@ -141,7 +141,7 @@ test("when the region returns and its node reopens, nobody moves, and the delete
   const isBack = async () =>
     (await heartbeatSucceeds(rehearsal, `https://${FIRST_REGION}.accounts.${ZONE}`)) &&
     (await rehearsal.status()).machines.every(({ health }) => health === 'healthy');
-  await until('the old region to serve', isBack, { timeoutMs: 600_000, everyMs: 5000 });
+  await until('the old region to serve', isBack, { timeoutMs: 600_000, intervalMs: 5000 });
   expect(await followRunbook('Evacuate a lost Sync node')).toContain('moved 0 users');
   await operate(`nodes update ${FIRST_NODE} --no-down --no-closed`);
 

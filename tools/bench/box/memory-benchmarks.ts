@@ -22,7 +22,7 @@ const FIRST_SYNC_RECORDS = 10_000;
 /** The data to back up: about 20 MB for each user. */
 const STORED_USERS = 20;
 const STORED_RECORDS_EACH = 25_000;
-const BACKUP_START = { timeoutMs: 60_000, everyMs: 50 };
+const BACKUP_START = { timeoutMs: 60_000, intervalMs: 50 };
 const SAMPLE_EVERY_MS = 20;
 
 /** PSS of the idle process tree after a login and a sync. */

@@ -8,7 +8,7 @@ import type { Workbench } from '../workbench.ts';
 
 const CONTROLLER = '/sys/fs/cgroup/memory';
 /** A cgroup can be removed only after its killed processes have exited. */
-const REMOVAL = { timeoutMs: 10_000, everyMs: 50 };
+const REMOVAL = { timeoutMs: 10_000, intervalMs: 50 };
 
 interface MemoryLimit {
   /** A command that enters the cgroup and executes its arguments. */

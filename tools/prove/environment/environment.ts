@@ -205,7 +205,7 @@ async function recoverCluster(cluster: TestCluster, progress: (text: string) => 
 
 /** Waits until all hints are delivered. @throws Error on timeout. */
 export async function waitForHintDelivery(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
-  await waitWhile({ timeoutMs: HINTS_TIMEOUT_MS, everyMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs: HINTS_TIMEOUT_MS, intervalMs: POLL_MS }, async () => {
     const hintCounts = await Promise.all(cluster.nodes.map(countPendingHints));
     const pendingCount = hintCounts.reduce((sum, count) => sum + count, 0);
     if (pendingCount === 0) return undefined;

@@ -90,7 +90,7 @@ export function createNodeKiller(
 /** Waits until the region's other nodes see the node as up. Killing another node before that would break the quorum. */
 async function waitUntilSeenUp(node: TestNode, nodes: readonly TestNode[]): Promise<void> {
   const peers = nodes.filter(({ name }) => name !== node.name);
-  await waitWhile({ timeoutMs: GOSSIP_TIMEOUT_MS, everyMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs: GOSSIP_TIMEOUT_MS, intervalMs: POLL_MS }, async () => {
     const unreachable = (await Promise.all(peers.map(readUnreachablePeers))).flat();
     if (!unreachable.includes(node.address)) return undefined;
     return `${node.name} has restarted, but its peers still see it as down after ${GOSSIP_TIMEOUT_MS} ms`;

@@ -168,7 +168,7 @@ async function whileSigningUp(
 }
 
 function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  return waitUntil(what, condition, { timeoutMs: STALL_TIMEOUT_MS, everyMs: PAUSE_MS });
+  return waitUntil(what, condition, { timeoutMs: STALL_TIMEOUT_MS, intervalMs: PAUSE_MS });
 }
 
 function atMost(what: string, ms: number, limitMs: number): Finding {

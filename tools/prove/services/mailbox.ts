@@ -14,7 +14,7 @@ export interface ReceivedMail {
 export async function waitForEmails(mailUrl: string, email: string, count: number): Promise<readonly ReceivedMail[]> {
   const [localPart = ''] = email.split('@');
   let mails: readonly ReceivedMail[] = [];
-  await waitWhile({ timeoutMs: 10_000, everyMs: 20 }, async () => {
+  await waitWhile({ timeoutMs: 10_000, intervalMs: 20 }, async () => {
     const response = await fetch(`${mailUrl}/mail/${encodeURIComponent(localPart)}?wait=0`);
     mails = (await response.json()) as ReceivedMail[];
     return mails.length >= count ? undefined : `${localPart} received ${mails.length} of ${count} emails`;

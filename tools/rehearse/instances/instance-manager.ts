@@ -129,7 +129,7 @@ async function reconcileLoop(reconcile: () => Promise<void>, signal: AbortSignal
 
 async function waitUntil(isDone: () => boolean, message: string): Promise<void> {
   const problem = `${message} within ${WAIT_TIMEOUT_MS / 1000} s`;
-  await waitWhile({ timeoutMs: WAIT_TIMEOUT_MS, everyMs: WAIT_POLL_INTERVAL_MS }, () =>
+  await waitWhile({ timeoutMs: WAIT_TIMEOUT_MS, intervalMs: WAIT_POLL_INTERVAL_MS }, () =>
     isDone() ? undefined : problem,
   );
 }

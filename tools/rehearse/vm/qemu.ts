@@ -49,7 +49,7 @@ export async function startQemu(options: QemuOptions): Promise<Qemu> {
   const command = [`--net=/run/netns/${name}`, 'qemu-system-x86_64', '-nodefaults', ...qemuArguments(options)];
   const child = spawn('nsenter', command, { stdio: ['ignore', 'ignore', 'inherit'] });
   const exited = once(child, 'exit').then(removeSockets);
-  await waitWhile({ timeoutMs: START_TIMEOUT_MS, everyMs: POLL_INTERVAL_MS }, () => {
+  await waitWhile({ timeoutMs: START_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS }, () => {
     if (child.exitCode !== null) throw new Error(`QEMU exited with ${child.exitCode}`);
     return existsSync(monitor) ? undefined : 'QEMU did not open its monitor';
   });

@@ -71,7 +71,7 @@ export async function waitUntilSeenDown(
   nodes: readonly TestNode[],
   { by }: { by: readonly TestNode[] },
 ): Promise<void> {
-  await waitWhile({ timeoutMs: FAILURE_DETECTION_TIMEOUT_MS, everyMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs: FAILURE_DETECTION_TIMEOUT_MS, intervalMs: POLL_MS }, async () => {
     const views = await Promise.all(by.map(readUnreachablePeers));
     if (views.every((view) => nodes.every(({ address }) => view.includes(address)))) return undefined;
     return `the nodes were not marked down within ${FAILURE_DETECTION_TIMEOUT_MS} ms`;

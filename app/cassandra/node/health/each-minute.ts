@@ -4,7 +4,7 @@ import { MINUTE_MS } from '../../../platform/durations.ts';
 
 interface EachMinuteOptions {
   /** @default 60,000 */
-  readonly everyMs?: number | undefined;
+  readonly intervalMs?: number | undefined;
   readonly onError: (error: unknown) => void;
 }
 
@@ -12,7 +12,10 @@ interface EachMinuteOptions {
  * Runs `work` immediately and then every minute. Skips a tick if the previous run has not finished.
  * @returns a function that stops the timer.
  */
-export function eachMinute(work: () => Promise<void>, { everyMs = MINUTE_MS, onError }: EachMinuteOptions): () => void {
+export function eachMinute(
+  work: () => Promise<void>,
+  { intervalMs = MINUTE_MS, onError }: EachMinuteOptions,
+): () => void {
   let isRunning = false;
   const tick = () => {
     if (isRunning) return;
@@ -24,6 +27,6 @@ export function eachMinute(work: () => Promise<void>, { everyMs = MINUTE_MS, onE
       });
   };
   tick();
-  const timer = setInterval(tick, everyMs);
+  const timer = setInterval(tick, intervalMs);
   return () => clearInterval(timer);
 }

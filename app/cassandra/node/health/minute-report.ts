@@ -11,7 +11,7 @@ interface ReportOptions {
   /** Records on the volume that the node is currently a cluster member. */
   readonly markSeen: () => Promise<void>;
   /** @default 60,000 */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
 }
 
 /**
@@ -19,7 +19,7 @@ interface ReportOptions {
  * are logged whenever they change.
  * @returns a function that stops the reports.
  */
-export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOptions): () => void {
+export function logEachMinute({ observer, log, markSeen, intervalMs }: ReportOptions): () => void {
   let previouslyFailing: string | undefined;
   const increaseSinceLastReport = createDeltaTracker();
   const report = async () => {
@@ -40,7 +40,7 @@ export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOption
     if (health.member) await markSeen();
   };
   return eachMinute(report, {
-    everyMs,
+    intervalMs,
     onError: (error) => log.error({ err: error }, 'the health report failed'),
   });
 }

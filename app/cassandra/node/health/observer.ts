@@ -56,14 +56,14 @@ export function createObserver({ config, management, now }: ObserverDeps): Obser
     getExpiries(await readUsedCertificates(config.RING_NODE_CONFIGURATION_FOLDER)),
   );
   const readRepairs = singleFlight(FILE_TIMEOUT_MS, () => readRepairMetrics(folder, now()));
-  const drift = cachedCall({ everyMs: DRIFT_CACHE_TTL_MS, timeoutMs: FILE_TIMEOUT_MS, now }, () =>
+  const drift = cachedCall({ intervalMs: DRIFT_CACHE_TTL_MS, timeoutMs: FILE_TIMEOUT_MS, now }, () =>
     configurationDrift(config),
   );
-  const routing = cachedCall({ everyMs: ROUTING_CACHE_TTL_MS, timeoutMs: ROUTING_TIMEOUT_MS, now }, async () => {
+  const routing = cachedCall({ intervalMs: ROUTING_CACHE_TTL_MS, timeoutMs: ROUTING_TIMEOUT_MS, now }, async () => {
     const route = await readNodeRoute();
     return route && { problem: await findRoutingProblem(route) };
   });
-  const cacheOptions = { everyMs: CACHE_TTL_MS, timeoutMs: TOTAL_TIMEOUT_MS, now };
+  const cacheOptions = { intervalMs: CACHE_TTL_MS, timeoutMs: TOTAL_TIMEOUT_MS, now };
   return {
     health: cachedCall(cacheOptions, async () => {
       const [cassandra, volumeState, driftResult, routingResult] = await Promise.all([

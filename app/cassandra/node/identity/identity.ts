@@ -41,7 +41,7 @@ export async function setUpNetworkInterface(
   const instance = await readInstanceIdentity(environment);
   log.info({ ...instance, ringNode: config.RING_NODE_NAME }, 'machine known');
 
-  const pollOptions = { endsAt: now() + ATTACH_TIMEOUT_MS, pollEveryMs: POLL_INTERVAL_MS, now };
+  const pollOptions = { endsAt: now() + ATTACH_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS, now };
   // Data centers are named after their regions.
   const ec2 = new EC2Client({ region: config.RING_NODE_DATA_CENTRE, maxAttempts: ATTEMPTS_MAX });
   const attaching = attachInterface({ ec2, log }, { tag, address, ...instance }, pollOptions);

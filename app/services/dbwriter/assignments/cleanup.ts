@@ -42,10 +42,10 @@ export interface CleanupOptions {
   readonly now: () => number;
   readonly log: Log;
   /** Overrides the polling interval of all jobs. */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
 }
 
-interface Job extends Pick<FeedConsumer<LeftData>, 'reader' | 'everyMs' | 'deliver' | 'onCaughtUp'> {
+interface Job extends Pick<FeedConsumer<LeftData>, 'reader' | 'intervalMs' | 'deliver' | 'onCaughtUp'> {
   /** Entries from before this time are due. */
   readonly cutoff: () => number;
   /** Receives the stored cursor before each read. */
@@ -59,7 +59,7 @@ export function startCleanup(options: CleanupOptions): () => Promise<unknown> {
     startFeedConsumer<LeftData>({
       ...job,
       reader: job.reader + readerSuffix,
-      everyMs: options.everyMs ?? job.everyMs,
+      intervalMs: options.intervalMs ?? job.intervalMs,
       read: async (after, rowsMax) => {
         job.onRead?.(after);
         if ((await readNodeState(store, node)) === 'down') return [];
@@ -138,13 +138,19 @@ function sweepJob(options: CleanupOptions): Job {
     for (const [email, uid] of latestUids) retainedUids.set(email, uid);
     deliveredCursor = entries.at(-1)?.cursor;
   };
-  return { reader: 'sync-sweep', everyMs: SWEEP_INTERVAL_MS, cutoff: () => now() - REORDER_WINDOW_MS, onRead, deliver };
+  return {
+    reader: 'sync-sweep',
+    intervalMs: SWEEP_INTERVAL_MS,
+    cutoff: () => now() - REORDER_WINDOW_MS,
+    onRead,
+    deliver,
+  };
 }
 
 function purgeJob(options: CleanupOptions): Job {
   return {
     reader: 'sync-purge',
-    everyMs: MINUTE_MS,
+    intervalMs: MINUTE_MS,
     cutoff: () => midnightBefore(options.now() - PURGE_AFTER_DAYS * DAY_MS),
     deliver: (entries, signal) =>
       callStorage(options, { method: 'deleteData', uids: uidsOn(options.node, entries), signal }),
@@ -157,7 +163,7 @@ function forgetJob(options: CleanupOptions): Job {
   let compactedBefore: number | undefined;
   return {
     reader: 'sync-forget',
-    everyMs: MINUTE_MS,
+    intervalMs: MINUTE_MS,
     cutoff,
     deliver: async (entries, signal) => {
       await callStorage(options, { method: 'deleteData', uids: uidsOn(node, entries), signal });

@@ -68,7 +68,7 @@ export function startSweeper(options: SweeperOptions): Sweeper {
     return { sweep: async () => undefined, after: (command) => command, stop: async () => undefined };
   const stopping = new AbortController();
   const sweepOnce = createSweep({ ...options, storage, node, signal: stopping.signal });
-  const mayLog = createLogThrottle({ everyMs: OUTAGE_MS, now });
+  const mayLog = createLogThrottle({ intervalMs: OUTAGE_MS, now });
   let succeededAt = now();
   let running = Promise.resolve();
   let queued: Promise<void> | undefined;

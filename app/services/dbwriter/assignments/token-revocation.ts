@@ -14,7 +14,7 @@ import type { SyncData } from './sync-data.ts';
 /** How long a command waits for the storage service. Its own caller times out after 1,700 ms. */
 const WAIT_TIMEOUT_MS = 500;
 /** Each poll and each batch writes the lease, and few events need a call. */
-const RELAY = { everyMs: 10_000, batchSize: 200 } as const;
+const RELAY = { intervalMs: 10_000, batchSize: 200 } as const;
 /** Lets a batch of revocations reach another region within the lease. */
 const RELAY_CONCURRENCY = 4;
 
@@ -42,7 +42,7 @@ export function withTokenRevocation<Store extends AccountStore>(
   return Object.create(store, { setPassword: { value: setPassword } });
 }
 
-interface RevocationRelayOptions extends Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs' | 'onError'> {
+interface RevocationRelayOptions extends Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'intervalMs' | 'onError'> {
   /** Gives each of several nodes its own cursor and lease. @default '' */
   readonly readerSuffix?: string;
 }

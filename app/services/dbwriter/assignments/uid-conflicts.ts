@@ -32,7 +32,12 @@ export interface ConflictOptions {
 /** Safe to run on several dbwriters. @returns a stop function */
 export function startResolvingConflicts(options: ConflictOptions): () => Promise<void> {
   const work = (signal: AbortSignal) => resolveConflicts(options, signal);
-  return startPeriodicTask({ everyMs: POLL_INTERVAL_MS, work, errorMessage: 'cannot replace a uid', log: options.log });
+  return startPeriodicTask({
+    intervalMs: POLL_INTERVAL_MS,
+    work,
+    errorMessage: 'cannot replace a uid',
+    log: options.log,
+  });
 }
 
 export async function resolveConflicts(options: ConflictOptions, signal?: AbortSignal): Promise<void> {

@@ -17,7 +17,7 @@ const HEARTBEAT_INTERVAL_MS = 300_000;
 /** Starts journaling. Safe to run on several dbwriters. @returns a stop function. */
 export function startJournaling(
   journal: Pick<Journal, 'append'>,
-  options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs'>,
+  options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'intervalMs'>,
 ): () => Promise<void> {
   let lastHeartbeatAt = Number.NEGATIVE_INFINITY;
   return startEventRelay({

@@ -19,7 +19,7 @@ export interface EventRelayOptions extends Pick<FeedConsumer<StoredAccountEvent>
   readonly now: () => number;
   readonly log: Log;
   /** @default 2000 */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
   /** @default 10 */
   readonly batchSize?: number;
 }
@@ -32,14 +32,14 @@ const LEASE_MS = 15_000;
 
 /** Starts the relay. Safe to run on several dbwriters. @returns a stop function that waits for the current delivery. */
 export function startEventRelay(options: EventRelayOptions): () => Promise<void> {
-  const { store, reader = DEFAULT_READER, everyMs = POLL_INTERVAL_MS, batchSize = BATCH_SIZE } = options;
+  const { store, reader = DEFAULT_READER, intervalMs = POLL_INTERVAL_MS, batchSize = BATCH_SIZE } = options;
   return startFeedConsumer<StoredAccountEvent>({
     ...options,
     read: (after, limit) => store.eventsAfter(after, limit),
     errorMessage: `failed to deliver account events to the ${reader}: will retry`,
     leaseMs: LEASE_MS,
     reader,
-    everyMs,
+    intervalMs,
     batchSize,
   });
 }

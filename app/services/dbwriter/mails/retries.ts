@@ -49,7 +49,7 @@ interface MailRetryOptions {
   readonly now: () => number;
   readonly log: Log;
   /** @default 60,000 */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
 }
 
 /**
@@ -61,7 +61,7 @@ export function startMailRetries({
   queue,
   now,
   log,
-  everyMs = POLL_INTERVAL_MS,
+  intervalMs = POLL_INTERVAL_MS,
 }: MailRetryOptions): () => Promise<void> {
   const holder = randomUUID();
   // Acquires or renews the lease. The cursor is stored with the lease, and is the last minute that was processed.
@@ -103,7 +103,7 @@ export function startMailRetries({
   };
 
   const stop = startPeriodicTask({
-    everyMs,
+    intervalMs,
     work: retryDue,
     errorMessage: 'failed to process the email queue: will retry',
     log,

@@ -52,7 +52,7 @@ interface PendingObject {
 /** Archives lines until `signal` aborts. An unfinished object is rebuilt after the next start. */
 export async function sendToArchive(options: ArchiveSenderOptions): Promise<void> {
   const { reader, retryMs = RETRY_MS, signal, log } = options;
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   while (!signal.aborted) {
     try {
       await writeObjects(options);
@@ -126,7 +126,7 @@ function hourOf(time: number): number {
 /** Uploads the object, retrying until it succeeds. */
 async function uploadObject(object: PendingObject, options: ArchiveSenderOptions): Promise<void> {
   const { bucket, name, retryMs = RETRY_MS, signal, log } = options;
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   const file = await object.content.complete();
   const hour = new Date(object.hour * HOUR_MS).toISOString().slice(0, 13).replace(/[-T]/g, '/');
   const key = `${name}/${hour}-${String(object.position).padStart(DIGITS, '0')}.json.gz`;

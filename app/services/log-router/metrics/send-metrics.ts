@@ -37,7 +37,7 @@ interface MetricsSenderOptions {
 /** Publishes metrics until `signal` aborts. The last minute's lines are processed again after the next start. */
 export async function sendMetrics(options: MetricsSenderOptions): Promise<void> {
   const { reader, name, takeRefusedCount, put, sendEveryMs = SEND_EVERY_MS, now, signal, log } = options;
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   const metrics = createMetricAggregator(now);
   let rejectedLines = 0;
   let readPosition: number | undefined;

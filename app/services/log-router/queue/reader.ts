@@ -40,7 +40,7 @@ interface QueueReaderOptions {
 export async function createReader({ files, notifier, onFinished, log, ...options }: QueueReaderOptions) {
   let readPosition = (await options.position.read()) ?? 0;
   let committedPosition = readPosition;
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   let opened: { readonly file: QueueFile; readonly handle: FileHandle } | undefined;
 
   /** @returns undefined if the file was deleted because all required readers have consumed it */

@@ -58,9 +58,9 @@ interface Attempt {
 }
 
 export function createDelivery({ client, refused: deadLetterFile, postpone, log }: DeliveryOptions): Deliver {
-  const mayLogRetry = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
-  const mayLogRefused = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
-  const mayLogSaveError = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogRetry = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogRefused = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogSaveError = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   /** When OpenSearch last stored a line, and when lines were last postponed. */
   let lastStoredAt = Number.NEGATIVE_INFINITY;
   let lastPostponedAt = Number.NEGATIVE_INFINITY;

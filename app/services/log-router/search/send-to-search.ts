@@ -83,7 +83,7 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
  */
 async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
   const { client, templateEveryMs = TEMPLATE_EVERY_MS, signal, log } = options;
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   while (!signal.aborted) {
     try {
       if (await client.hasTemplate()) return;

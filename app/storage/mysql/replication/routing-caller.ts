@@ -40,7 +40,7 @@ export async function startRoutingCaller(
   { replica, replicaName, log }: { replica: Replica; replicaName: string; log: Log },
 ): Promise<CommandCaller> {
   const regions = callers.map((caller): Region => ({ caller, failures: 0 }));
-  const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now: Date.now });
+  const mayLog = createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now: Date.now });
   const findWriter = () => regions.find(({ epoch }) => epoch === replica.epoch());
   let isClosed = false;
 

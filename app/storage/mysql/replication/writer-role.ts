@@ -44,7 +44,7 @@ interface WriterRoleOptions {
 }
 
 export async function startWriterRole({ settings, region, startWork, log }: WriterRoleOptions): Promise<WriterRole> {
-  const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now: Date.now });
+  const mayLog = createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now: Date.now });
   let connection: SqlConnection | undefined;
   let row: ReplicationRow = { region: null, epoch: 0, micros: 0 };
   let isActive: boolean | undefined;

@@ -66,7 +66,7 @@ async function start(changes: Partial<BackupFolderOptions> = {}, overrides = {})
     formatCommand: (...parameters) => parameters.join(' '),
     now: () => time,
     uptime: () => ({ bootId: 'first', ms: time }),
-    pollIntervalMs: 1,
+    intervalMs: 1,
   });
   schedulers.push(scheduler);
   return scheduler;
@@ -79,7 +79,7 @@ async function reach(scheduler: StartingScheduler, newTime: number): Promise<voi
     const { isRunning, last, failure, skippedAt } = scheduler.status();
     return !isRunning && (failure?.at ?? skippedAt ?? last?.madeAt) === time;
   };
-  await until('a backup', hasEnded, { everyMs: 1, timeoutMs: 20_000 });
+  await until('a backup', hasEnded, { intervalMs: 1, timeoutMs: 20_000 });
 }
 
 async function backUp(scheduler: StartingScheduler, localTime: string): Promise<string> {

@@ -150,7 +150,7 @@ function send(
 }
 
 function waitForCaddy<Value>(attempt: () => Promise<Value>): Promise<Value> {
-  return eventually(attempt, { timeoutMs: READY_TIMEOUT_MS, everyMs: 50 }).catch((cause: unknown) => {
+  return eventually(attempt, { timeoutMs: READY_TIMEOUT_MS, intervalMs: 50 }).catch((cause: unknown) => {
     throw new Error(`Caddy was not ready in time; its log:\n${log}`, { cause });
   });
 }

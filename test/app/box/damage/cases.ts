@@ -126,7 +126,7 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
         if (status !== 200 && status !== 'exit 0' && namesFix()) return;
         throw new Error(`heartbeat: ${status}; Sync: ${syncError?.message}; log: ${current.output().slice(-1500)}`);
       },
-      { timeoutMs: 40_000, everyMs: 250 },
+      { timeoutMs: 40_000, intervalMs: 250 },
     );
     expect(await askAsStranger().catch(() => 'no response')).not.toBe(200);
   }
@@ -222,7 +222,9 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
         await startWith(time, () => server.setClock(-ms));
         await expectHealthySync();
         writeFileSync(join(server.folder, 'secrets/sealing-keyring.json'), '');
-        await until('the heartbeat to notice a new problem', async () => (await heartbeat()) === 503, { everyMs: 250 });
+        await until('the heartbeat to notice a new problem', async () => (await heartbeat()) === 503, {
+          intervalMs: 250,
+        });
       },
     );
 
@@ -308,7 +310,7 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
       async () => (await heartbeat()) === 503 && /open one with picl-idp nodes/.test(started.output()),
     );
     server.command('nodes', 'update', server.storageUrl, '--no-closed');
-    await until('the recovery', async () => (await heartbeat()) === 200, { everyMs: 250 });
+    await until('the recovery', async () => (await heartbeat()) === 200, { intervalMs: 250 });
   });
 
   if (mode === 'local') return;
@@ -334,6 +336,6 @@ function describeForm(mode: 'local' | 'external', form: readonly string[]): void
       started.output().includes(`check its URL, and that this host can reach ${accounts.url}`),
     );
     accounts.state.failure = undefined;
-    await until('the recovery', async () => (await heartbeat()) === 200, { everyMs: 250 });
+    await until('the recovery', async () => (await heartbeat()) === 200, { intervalMs: 250 });
   });
 }

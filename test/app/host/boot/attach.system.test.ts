@@ -69,7 +69,7 @@ function detachDisk(loop: LoopDevice): void {
       ATTACH_WAIT_MS_MAX: 10_000,
     };
     const machine = { instanceId, zone: ZONE };
-    await attach({ ec2, log, machine, devicesFolder, now: Date.now, pollEveryMs: 5 }, config);
+    await attach({ ec2, log, machine, devicesFolder, now: Date.now, intervalMs: 5 }, config);
     return said;
   };
 

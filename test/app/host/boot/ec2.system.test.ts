@@ -38,7 +38,7 @@ function newTag(key = 'picl-idp:volume'): Tag {
 
 function attachTo(instanceId: string, tag: Tag, { waitMs = DEFAULT_WAIT_MS, client = ec2 } = {}) {
   const { log, said } = recordingLog();
-  const pollOptions = { endsAt: Date.now() + waitMs, pollEveryMs: POLL_EVERY_MS, now: Date.now };
+  const pollOptions = { endsAt: Date.now() + waitMs, intervalMs: POLL_EVERY_MS, now: Date.now };
   return { said, attached: attachVolume({ ec2: client, log }, { tag, zone: ZONE, instanceId }, pollOptions) };
 }
 

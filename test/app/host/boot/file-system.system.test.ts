@@ -169,7 +169,7 @@ test('a mkfs failure is reported with its error output', async () => {
 });
 
 describe('the device of a volume', () => {
-  const soon = (waitMs: number) => ({ endsAt: Date.now() + waitMs, pollEveryMs: 5, now: Date.now });
+  const soon = (waitMs: number) => ({ endsAt: Date.now() + waitMs, intervalMs: 5, now: Date.now });
 
   test('is found by volume id once it appears', async () => {
     const devices = join(folder, 'devices');

@@ -57,7 +57,7 @@ describeRing('two regions and a witness', () => {
       for (const coordinator of coordinators)
         await until('a node to reach all others', () => reachesAllNodes(coordinator), {
           timeoutMs: 180_000,
-          everyMs: 500,
+          intervalMs: 500,
         });
     },
     run: (verb) => environment.runRegionCommand(verb),

@@ -69,7 +69,7 @@ export function cleanupCases(open: () => Promise<OpenedStore>): void {
       node: NODE,
       now: () => Date.now() + ms,
       log: SILENT,
-      everyMs: 10,
+      intervalMs: 10,
       ...changes,
     };
     const stops = [1, 2, 3].map(() => startCleanup(options));

@@ -26,7 +26,7 @@ test("Cassandra's queue ends up empty after more than a page of a removed node's
   await store.removeNode(service, node);
   aheadMs = 46 * DAY_MS;
   const unused = () => Promise.reject(new Error('unused'));
-  const stop = startCleanup({ store, accountOf: unused, storage: unused, node, now, log: SILENT, everyMs: 10 });
+  const stop = startCleanup({ store, accountOf: unused, storage: unused, node, now, log: SILENT, intervalMs: 10 });
   stack.defer(async () => void (await stop()));
   await until('an empty queue', async () => (await listPurgeEntries(cluster.client, service)).length === 0);
 });

@@ -64,7 +64,7 @@ test.each([
       store,
       now: () => Date.now() + ahead,
       log: SILENT,
-      everyMs: 10,
+      intervalMs: 10,
       deliver: async (events) => {
         for (const [index, { uid }] of events.entries()) {
           // Simulate a crash mid-batch, before the cursor is stored.
@@ -104,7 +104,7 @@ test('with Cassandra, the relay revokes credentials that predate a password chan
     deliver: deliverToAssignments(store, HOST),
     now: Date.now,
     log: SILENT,
-    everyMs: 10,
+    intervalMs: 10,
   });
   await until(
     'the new generation',
@@ -136,7 +136,7 @@ test('publishes events to SNS in the expected format and retries rejected ones',
   const settings = { AWS_ENDPOINT_URL_SNS: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
   Object.assign(process.env, settings, { AWS_ACCESS_KEY_ID: 'x', AWS_SECRET_ACCESS_KEY: 'x' });
   const deliver = await deliverToTopic('arn:aws:sns:us-east-1:123456789012:events', HOST);
-  const stop = startEventRelay({ store: embedded, deliver, now: Date.now, log: SILENT, everyMs: 10 });
+  const stop = startEventRelay({ store: embedded, deliver, now: Date.now, log: SILENT, intervalMs: 10 });
   await until('a message per account', () => new Set(messages.map(({ uid }) => uid)).size === ACCOUNTS);
   await stop();
   server.close().closeAllConnections();
@@ -146,7 +146,7 @@ test('publishes events to SNS in the expected format and retries rejected ones',
 test('journals every deletion despite one journal failure and an SNS outage, then writes a heartbeat', async () => {
   const store = simulatedCassandraStore();
   await deleteAll(store);
-  const deps = { store, now: Date.now, log: SILENT, everyMs: 10 };
+  const deps = { store, now: Date.now, log: SILENT, intervalMs: 10 };
   const stopRelay = startEventRelay({ ...deps, deliver: () => Promise.reject(new Error('the topic is unavailable')) });
   const written: JournalEntry[] = [];
   let calls = 0;

@@ -87,7 +87,7 @@ describe.each([
       log: createLogger({ service: 'dbwriter', write }),
     };
     const queue = createMailQueue({ ...deps, store: over, mailer });
-    const stopRetries = startMailRetries({ store, queue, now: () => now, log: SILENT, everyMs: 10 });
+    const stopRetries = startMailRetries({ store, queue, now: () => now, log: SILENT, intervalMs: 10 });
     closing.push(async () => {
       await stopRetries();
       await queue.stop();
@@ -213,7 +213,7 @@ describe.each([
       tries += 1;
       return 'away' as const;
     };
-    closing.push(startMailRetries({ store, queue: { tryAgain }, now: () => now, log: SILENT, everyMs: 5 }));
+    closing.push(startMailRetries({ store, queue: { tryAgain }, now: () => now, log: SILENT, intervalMs: 5 }));
     const takenAt = now;
     for (let number = 0; number < 60; number += 1) {
       const id = randomBytes(16).toString('hex');

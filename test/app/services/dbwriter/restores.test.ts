@@ -72,7 +72,7 @@ async function openSystem(cleanup: AsyncDisposableStack) {
   const cleanupStore = new Proxy(store, {
     get: (_, name: keyof Store) => (name === 'takeFeed' ? takeFeed : store[name]),
   });
-  cleanup.defer(startCleanup({ ...deps, store: cleanupStore, accountOf, everyMs: 1 }) as () => Promise<void>);
+  cleanup.defer(startCleanup({ ...deps, store: cleanupStore, accountOf, intervalMs: 1 }) as () => Promise<void>);
 
   let backups = 0;
   const backUp = () => {
@@ -89,7 +89,7 @@ async function openSystem(cleanup: AsyncDisposableStack) {
     syncData: createSyncData({ ...deps, reader: store }),
     cleanUp: () => {
       for (const reader of ['sync-sweep', 'sync-purge', 'sync-forget']) jobs.set(reader, false);
-      return until('the cleanup', () => jobs.size === 0, { everyMs: 1 });
+      return until('the cleanup', () => jobs.size === 0, { intervalMs: 1 });
     },
     /** Skips no uids, like an operator who has missed that step. */
     restore: async (name: keyof typeof files, age: number) => {

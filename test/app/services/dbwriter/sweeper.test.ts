@@ -69,7 +69,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await sweeper.sweep();
     const isDone = async () =>
       storage.revoked.size >= expected.revoked.length && storage.deleted.size >= expected.deleted.length;
-    await until('the sweep', isDone, { timeoutMs: 10_000, everyMs: 10 });
+    await until('the sweep', isDone, { timeoutMs: 10_000, intervalMs: 10 });
     expect({ revoked: [...storage.revoked], deleted: [...storage.deleted] }).toEqual(expected);
   };
 
@@ -118,7 +118,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await newUid();
     aheadMs = 120_000;
     await sweeper.sweep();
-    await until('the warning', async () => warnings.length > 0, { timeoutMs: 10_000, everyMs: 10 });
+    await until('the warning', async () => warnings.length > 0, { timeoutMs: 10_000, intervalMs: 10 });
     await sweeper.stop();
     expect(warnings).toEqual(['the storage service cannot be told of replaced and deleted users; retrying']);
     storage.isDown = false;

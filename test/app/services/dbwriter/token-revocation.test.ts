@@ -91,7 +91,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     isDown = true;
     expect(await setPassword(kind)).toBe('set');
     await using cleanup = new AsyncDisposableStack();
-    cleanup.defer(startRevocationRelay(syncData, { store: opened.store, now: Date.now, log: SILENT, everyMs: 10 }));
+    cleanup.defer(startRevocationRelay(syncData, { store: opened.store, now: Date.now, log: SILENT, intervalMs: 10 }));
     expect(await statuses(issued(ana.generation, now))).toEqual([200, 200, 200]);
     isDown = false;
     await untilRevoked();

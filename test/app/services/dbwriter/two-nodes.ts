@@ -140,7 +140,7 @@ export async function openTwoNodes(store: Store, cleanup: AsyncDisposableStack) 
       isCluster: true,
       now: () => Date.now() + ms,
       log: SILENT,
-      everyMs: 20,
+      intervalMs: 20,
     });
     cleanup.defer(async () => void (await stop()));
     const haveAllRun = () => [...polls.values()].filter((count) => count > 1).length === 2 * JOBS_PER_NODE;

@@ -33,7 +33,7 @@ async function openKeys(...keyIds: [string, ...string[]]) {
 
 /** Waits until the public keys have been fetched. */
 async function waitForKeys(keys: Awaited<ReturnType<typeof openKeys>>) {
-  return eventually(() => keys.published(), { everyMs: 20 });
+  return eventually(() => keys.published(), { intervalMs: 20 });
 }
 
 const isSignedBy = (publicKeyPem: string, cert: string) => {

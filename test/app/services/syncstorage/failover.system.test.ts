@@ -24,7 +24,7 @@ const ANA = { email: 'ana@example.org', password: 'a long password' };
 const BANK = 'https://bank.example';
 /** Firefox renews a token after 80% of this, which leaves 4 s for a request in flight. */
 const TOKEN_SECONDS = 20;
-const POLLING = { everyMs: 1000, timeoutMs: 120_000 };
+const POLLING = { intervalMs: 1000, timeoutMs: 120_000 };
 
 /** Runs inside Firefox. */
 function readSyncState() {
@@ -136,7 +136,7 @@ function takeStatuses({ exchanges }: RecordingForwarder): number[] {
       expect((await first.run(readSyncState)).url ?? '').not.toBe(oldEndpoint);
     }, POLLING);
     const hasStarted = () => newDns.exchanges.some(({ method }) => method === 'POST');
-    await until("the first browser's upload", hasStarted, { ...POLLING, everyMs: 5 });
+    await until("the first browser's upload", hasStarted, { ...POLLING, intervalMs: 5 });
     await second.sync();
     await expectConvergence(browsers, ['before', 'outage-1', 'outage-2']);
     expect(takeStatuses(oldDns).filter((status) => status !== 503)).toEqual([401]);

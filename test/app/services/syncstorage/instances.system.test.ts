@@ -118,7 +118,7 @@ test('40 users who upload and download the largest records at once take bounded 
           .user(uid)(...request)
           .catch(() => undefined)
       )?.status === 200;
-    const serve = (index: number) => until('a 200', () => isServed(100 + index), { everyMs: 1000 + 100 * index });
+    const serve = (index: number) => until('a 200', () => isServed(100 + index), { intervalMs: 1000 + 100 * index });
     await Promise.all(Array.from({ length: 40 }, (_, index) => serve(index)));
   }
   expect(slow.peakMegabytes() - before).toBeLessThan(120);

@@ -24,7 +24,7 @@ const REQUEST_TIMEOUT_MS = 5000;
 /** Enough writes that every node coordinates some. */
 const WRITES_TO_ALL = 60;
 const TEST_TIMEOUT_MS = 600_000;
-const POLLING = { timeoutMs: TEST_TIMEOUT_MS, everyMs: 250 };
+const POLLING = { timeoutMs: TEST_TIMEOUT_MS, intervalMs: 250 };
 const REQUESTER = { clientAddress: '192.0.2.1' };
 
 const READ = 'SELECT uid FROM picl.sessions WHERE stored_id = ?';

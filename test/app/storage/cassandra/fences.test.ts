@@ -10,7 +10,7 @@ import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { until } from '../../../support/until.ts';
 
 const EVERY_MS = 20;
-const POLLING = { timeoutMs: 120_000, everyMs: EVERY_MS };
+const POLLING = { timeoutMs: 120_000, intervalMs: EVERY_MS };
 const FENCED = { region: 'us-west-2', fenced: true, at: 2000, reason: 'it burns' };
 const EAST_FENCED = { region: 'us-east-1', fenced: true, at: 1000, reason: 'so they say' };
 
@@ -24,7 +24,7 @@ async function open(
     read: (_cql: string, _keys: readonly unknown[], { confirmed }: ReadOptions = {}) => read(confirmed),
     dataCentres: () => serving,
   };
-  const fences = await openFences({ client, log, everyMs: EVERY_MS });
+  const fences = await openFences({ client, log, intervalMs: EVERY_MS });
   return { fences, told: () => told.map(({ msg, fencedRegion }) => `${msg}: ${fencedRegion}`) };
 }
 

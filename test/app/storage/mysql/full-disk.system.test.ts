@@ -29,7 +29,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can mount a small disk;
 const describeAsRoot = isRoot ? describe : describe.skip;
 
 /** MySQL looks for free space only once a minute. */
-const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 500 };
+const SLOW_POLLING = { timeoutMs: 240_000, intervalMs: 500 };
 const REQUEST_TIMEOUT_SETTING = { MYSQL_REQUEST_MS_MAX: 6000 };
 /** Far more rows than fit into the space that a table has already allocated. */
 const WRITES_MAX = 5000;

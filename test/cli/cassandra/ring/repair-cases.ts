@@ -63,7 +63,7 @@ export function repairCases(theRing: () => TestCluster): void {
         // Cassandra chooses which node repairs first. Either repair covers the row.
         const all = Object.values(theNodes());
         await Promise.all(all.map((node) => scheduleRepairs(node, '0s')));
-        await until('the row', async () => (await found()).length > 0, { timeoutMs: REPAIRED_MS_MAX, everyMs: 500 });
+        await until('the row', async () => (await found()).length > 0, { timeoutMs: REPAIRED_MS_MAX, intervalMs: 500 });
         await Promise.all(all.map((node) => scheduleRepairs(node, undefined)));
         expect(await found()).toEqual([1]);
       },

@@ -10,7 +10,7 @@ import type { TestRehearsal } from '../two-regions/rehearsal.ts';
 import type { SyncingUser, UserAction } from './user.ts';
 
 /** A loaded host causes 503s. The pause keeps the retries below the rate limits. */
-export const RETRIES = { timeoutMs: 300_000, everyMs: 10_000 };
+export const RETRIES = { timeoutMs: 300_000, intervalMs: 10_000 };
 
 /** Returns the `picl-idp` commands of the shell block after the given words. Their progress goes to standard output. */
 export function documentedCommands(words: string, page?: string): readonly string[] {

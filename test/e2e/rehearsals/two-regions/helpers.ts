@@ -10,7 +10,7 @@ export const TOKENS_URL = 'https://tokens.loadtest.idp.example.org';
 export const FIRST_REGION = 'us-east-1';
 export const SECOND_REGION = 'us-west-2';
 /** Long enough for Cassandra nodes to recover. */
-export const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 1000 };
+export const SLOW_POLLING = { timeoutMs: 240_000, intervalMs: 1000 };
 const INSTANCE_COUNT = 27;
 
 /** Runs a console command and asserts that it succeeds. */

@@ -19,7 +19,7 @@ export function logCases(rehearsal: () => TestRehearsal): void {
         missing = SERVICES.filter((service) => !words.includes(service));
         return missing.length === 0;
       };
-      await until('all lines', areFound, { timeoutMs: SEARCH_TIMEOUT_MS, everyMs: 2000 }).catch(() => undefined);
+      await until('all lines', areFound, { timeoutMs: SEARCH_TIMEOUT_MS, intervalMs: 2000 }).catch(() => undefined);
       expect(missing).toEqual([]);
       const ofCassandra = await rehearsal().exec(
         'operator',

@@ -12,7 +12,7 @@ import { inOperatorShell, shellAfter } from './operator-shell.ts';
 import { START_TIMEOUT_MS, type TestRehearsal } from './rehearsal.ts';
 import { failures, signUpTestUser, withUserTraffic } from './traffic.ts';
 
-const SLOWLY = { timeoutMs: 600_000, everyMs: 2000 };
+const SLOWLY = { timeoutMs: 600_000, intervalMs: 2000 };
 const TEST_TIMEOUT_MS = 2 * START_TIMEOUT_MS;
 
 const projectCopies: string[] = [];

@@ -34,7 +34,7 @@ const LOADTEST = fixtureEnvironment('loadtest');
 const ACCOUNTS = 'accounts.loadtest.idp.example.org';
 const PEM = '/run/web-server.pem';
 const CA = '/run/authority.pem';
-const SLOWLY = { timeoutMs: 40_000, everyMs: 200 };
+const SLOWLY = { timeoutMs: 40_000, intervalMs: 200 };
 
 const CLOSED = {
   Conditions: [{ Field: 'path-pattern', PathPatternConfig: { Values: ['/closed/*'] } }],

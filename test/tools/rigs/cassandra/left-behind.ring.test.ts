@@ -19,7 +19,7 @@ import { until } from '../../../support/until.ts';
 /** Generous, for a host that is running other tests. */
 const TEST_TIMEOUT_MS = 120_000;
 const CLEANUP_TIMEOUT_MS = 90_000;
-const POLLING = { timeoutMs: CLEANUP_TIMEOUT_MS, everyMs: 50 };
+const POLLING = { timeoutMs: CLEANUP_TIMEOUT_MS, intervalMs: 50 };
 
 interface Owned {
   readonly owner: number;

@@ -48,7 +48,7 @@ function telling(healths: readonly Health[]) {
     markSeen: async () => {
       seen += 1;
     },
-    everyMs: 5,
+    intervalMs: 5,
   });
   return { said: messages, looked: () => looked, seen: () => seen };
 }
@@ -84,7 +84,7 @@ test('logs a failed report and continues', async () => {
       seen += 1;
       if (seen === 1) throw new Error('EROFS');
     },
-    everyMs: 5,
+    intervalMs: 5,
   });
   await until('two reports', () => seen >= 2);
   expect(messages).toEqual(['the health report failed']);
@@ -101,7 +101,7 @@ test('logs dropped hints only in the minute in which they occurred', async () =>
     observer: { health: async () => HEALTHY, metrics: figures },
     log: { info, warn: info, error: info } as unknown as Log,
     markSeen: async () => undefined,
-    everyMs: 5,
+    intervalMs: 5,
   });
   await until('three reports', () => told.length >= 3);
   expect(told.slice(0, 3)).toEqual([{}, { '10.20.40.20': 5 }, {}]);

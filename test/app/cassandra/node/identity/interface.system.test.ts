@@ -58,7 +58,7 @@ function takeBy(
   { waitMs = ENOUGH_MS, client = ec2 } = {},
 ) {
   const { log, said } = recordingLog();
-  const patience = { endsAt: Date.now() + waitMs, pollEveryMs: POLL_EVERY_MS, now: Date.now };
+  const patience = { endsAt: Date.now() + waitMs, intervalMs: POLL_EVERY_MS, now: Date.now };
   return { said, taken: attachInterface({ ec2: client, log }, { tag, zone: ZONE, instanceId, address }, patience) };
 }
 

@@ -14,7 +14,7 @@ const route = { macAddress, ...addressInSubnet(address, subnet), storagePort: 70
 
 if (step === 'route') {
   await ensureRouted(
-    await waitForLink(macAddress, { endsAt: Date.now() + 50, pollEveryMs: 10, now: Date.now }),
+    await waitForLink(macAddress, { endsAt: Date.now() + 50, intervalMs: 10, now: Date.now }),
     route,
     route,
   );

@@ -194,14 +194,14 @@ test('a stopped replica acknowledges no write and serves no stale read, and then
   await expect(far.sessionStatus(second.sessionToken)).rejects.toMatchObject({ errno: 110 });
   await expect(far.emailStatus(kept.sessionToken)).resolves.toMatchObject({ verified: true });
   await until('the token server to notice', async () => (await services.syncUid(FAR, 'known')) === undefined, {
-    everyMs: 200,
+    intervalMs: 200,
   });
 
   // Skips 30 s of the writer's clock.
   await pair.query(NEAR, 'update replication set micros = micros + 30000000');
-  await until('the heartbeat to fail', async () => (await heartbeat(services.urlOf(FAR))) === 503, { everyMs: 200 });
+  await until('the heartbeat to fail', async () => (await heartbeat(services.urlOf(FAR))) === 503, { intervalMs: 200 });
 
   await pair.query(FAR, 'start replica sql_thread');
   await eventually(() => far.login(kept));
-  await until('the heartbeat to pass', async () => (await heartbeat(services.urlOf(FAR))) === 200, { everyMs: 200 });
+  await until('the heartbeat to pass', async () => (await heartbeat(services.urlOf(FAR))) === 200, { intervalMs: 200 });
 });
