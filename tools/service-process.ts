@@ -2,8 +2,7 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { terminateProcess } from '../app/platform/child.ts';
-import { poll } from '../app/platform/wait-for-condition.ts';
-import { systemClock } from '../cli/project/this-process.ts';
+import { poll, systemClock } from '../app/platform/waiting.ts';
 
 const POLL_MS = 50;
 

@@ -1,11 +1,16 @@
-/** Polling on the system clock, for the test tools. */
+/** Waiting on the system clock, for tests and their tools. */
 
-import { poll } from '../app/platform/wait-for-condition.ts';
-import { systemClock } from '../cli/project/this-process.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { poll, retry, systemClock } from '../app/platform/waiting.ts';
+
+/** The default timeout only has to detect a hang, so it is far longer than a loaded host needs. */
+const TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 10;
+const RETRY_INTERVAL_MS = 100;
 
 interface WaitOptions {
-  readonly timeoutMs: number;
-  readonly intervalMs: number;
+  readonly timeoutMs?: number;
+  readonly intervalMs?: number;
 }
 
 /**
@@ -13,12 +18,11 @@ interface WaitOptions {
  * @throws Error with the last problem as its message, after the timeout.
  */
 export async function waitWhile(
-  { timeoutMs, intervalMs }: WaitOptions,
+  { timeoutMs = TIMEOUT_MS, intervalMs = POLL_INTERVAL_MS }: WaitOptions,
   findProblem: () => string | undefined | Promise<string | undefined>,
 ): Promise<void> {
-  const options = { timeoutMs, intervalMs: intervalMs, clock: systemClock };
   const read = async () => findProblem();
-  const problem = await poll(options, read, (found) => found === undefined);
+  const problem = await poll({ timeoutMs, intervalMs, clock: systemClock }, read, (found) => found === undefined);
   if (problem !== undefined) throw new Error(problem);
 }
 
@@ -26,10 +30,26 @@ export async function waitWhile(
  * Polls until `condition` is true. An error from `condition` ends the wait.
  * @param what names the condition in the timeout error.
  */
-export function waitUntil(
+export function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  options: WaitOptions,
+  options: WaitOptions = {},
 ): Promise<void> {
   return waitWhile(options, async () => ((await condition()) ? undefined : `timed out waiting for ${what}`));
+}
+
+/** Retries `attempt` until it does not throw, and returns its result. @throws its last error after the timeout. */
+export function eventually<Value>(
+  attempt: () => Value | Promise<Value>,
+  {
+    timeoutMs = TIMEOUT_MS,
+    intervalMs = RETRY_INTERVAL_MS,
+    signal,
+  }: WaitOptions & { readonly signal?: AbortSignal } = {},
+): Promise<Value> {
+  const deadline = Date.now() + timeoutMs;
+  return retry(async () => attempt(), {
+    shouldRetry: () => Date.now() <= deadline,
+    pause: () => sleep(intervalMs, undefined, { signal }),
+  });
 }

@@ -4,6 +4,7 @@
  */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '../platform/waiting.ts';
 import { type Plan, SCENARIOS, type ScenarioName, type Step, totalSeconds } from './plan.ts';
 import type { Recorder } from './recorder.ts';
 import { classifyError } from './responses.ts';
@@ -23,12 +24,7 @@ const GOLDEN_RATIO = 0.618_034;
 export type Timed = <Result>(name: string, request: () => Promise<Result>) => Promise<Result>;
 export type Scenario = (timed: Timed) => Promise<unknown>;
 
-export interface Clock {
-  /** Returns the time in ms since the start of the run. The value is negative before the run starts. */
-  now(): number;
-  sleep(ms: number): Promise<unknown>;
-}
-
+/** Returns a clock that counts from the start of the run, so its time is negative before then. */
 export function createRunClock(startsAt: number): Clock {
   const origin = performance.now() + startsAt - Date.now();
   return { now: () => performance.now() - origin, sleep: (ms) => (ms > 0 ? sleep(ms) : nextTurn()) };

@@ -10,9 +10,8 @@ import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { findPorts } from '../../app/box/network/ports.ts';
 import { timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
-import { poll } from '../../app/platform/wait-for-condition.ts';
+import { poll, systemClock } from '../../app/platform/waiting.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
-import { systemClock } from '../project/this-process.ts';
 
 const OPEN_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;

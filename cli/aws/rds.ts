@@ -3,9 +3,9 @@
 import type { DBCluster, DBInstance, RDS } from '@aws-sdk/client-rds';
 import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
 import { waitForCondition } from '../../app/platform/wait-for-condition.ts';
+import { systemClock } from '../../app/platform/waiting.ts';
 import { globalDatabaseName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { systemClock } from '../project/this-process.ts';
 
 /** RDS throttles frequent Describe calls. */
 const POLL_INTERVAL_MS = 3000;

@@ -2,7 +2,7 @@
 
 import type { GetCommandInvocationResult } from '@aws-sdk/client-ssm';
 import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
-import type { Clock } from '../../app/platform/wait-for-condition.ts';
+import type { Clock } from '../../app/platform/waiting.ts';
 
 const COMMAND_TIMEOUT_SECONDS = 30;
 const POLL_MS = 500;

@@ -5,7 +5,7 @@ import type { Output } from '../../app/cli/options.ts';
 import { tableLines } from '../../app/cli/table-lines.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
 import { DAY_MS, HOUR_MS } from '../../app/platform/durations.ts';
-import { type Clock, poll } from '../../app/platform/wait-for-condition.ts';
+import { type Clock, poll } from '../../app/platform/waiting.ts';
 import {
   BACKUP_HOUR_UTC,
   fetchRoleName,

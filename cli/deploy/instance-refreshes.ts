@@ -3,7 +3,7 @@
 import { AutoScaling, type InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { explain } from '../../app/platform/explain.ts';
-import { poll } from '../../app/platform/wait-for-condition.ts';
+import { poll } from '../../app/platform/waiting.ts';
 import type { Context } from './context.ts';
 
 const POLL_MS = 10_000;

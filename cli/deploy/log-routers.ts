@@ -2,7 +2,7 @@
 
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { poll } from '../../app/platform/wait-for-condition.ts';
+import { poll } from '../../app/platform/waiting.ts';
 import { stackName } from '../../lib/names.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';

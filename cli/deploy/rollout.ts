@@ -1,7 +1,7 @@
 /** Runs the steps that change an environment, and keeps the deploy record such that a rerun can finish or undo them. */
 
 import { explain } from '../../app/platform/explain.ts';
-import { retry } from '../../app/platform/wait-for-condition.ts';
+import { retry } from '../../app/platform/waiting.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
 import { type Action, type Step, stepsOfKind } from '../plan/step.ts';

@@ -6,7 +6,7 @@ import type { InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { isAwsError, timeoutOptions } from '../../app/platform/aws.ts';
 import { explain } from '../../app/platform/explain.ts';
-import { poll } from '../../app/platform/wait-for-condition.ts';
+import { poll } from '../../app/platform/waiting.ts';
 import { findStack } from '../aws/deployed-stack.ts';
 import { printBakeLog } from '../images/bake-log.ts';
 import { quoteForShell, runCdk } from '../project/child.ts';

@@ -1,11 +1,7 @@
-/** The clock, identity and terminal of the current process. */
+/** The identity and terminal of the current process. */
 
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Clock } from '../../app/platform/wait-for-condition.ts';
-
-export const systemClock: Clock = { now: Date.now, sleep: (milliseconds) => sleep(milliseconds) };
 
 /**
  * Returns a label for this process, which is shown to other operators whose commands wait for this process to finish.

@@ -2,12 +2,12 @@
 
 import { createDecipheriv, createECDH, hash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
+import { systemClock } from '../../app/platform/waiting.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';
 import { runCommand } from '../aws/run-command.ts';
 import { runningInstances } from '../aws/tunnel.ts';
-import { systemClock } from '../project/this-process.ts';
 
 /** Allows for `nodes drain` and `purge`, which resume if they are run again. */
 const TIMEOUT_SECONDS = 900;

@@ -7,7 +7,7 @@ import { storageAuthorization } from '../../app/box/node-secrets/node-request.ts
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { explain } from '../../app/platform/explain.ts';
 import { tryParseJson } from '../../app/platform/json-depth.ts';
-import { retry } from '../../app/platform/wait-for-condition.ts';
+import { retry } from '../../app/platform/waiting.ts';
 import type { SmokeTarget } from './access.ts';
 import { CheckError } from './checks.ts';
 

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { findPorts } from '../../app/box/network/ports.ts';
 import { startBox, type TestBox } from '../../tools/rigs/box.ts';
 import { stopProcess } from '../../tools/service-process.ts';
+import { until } from '../../tools/waiting.ts';
 import { tempDir } from '../support/temp-dir.ts';
-import { until } from '../support/until.ts';
 
 jest.setTimeout(60_000);
 

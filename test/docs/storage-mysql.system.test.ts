@@ -10,11 +10,11 @@ import { findPorts } from '../../app/box/network/ports.ts';
 import { storageAuthorization } from '../../app/box/node-secrets/node-request.ts';
 import { query } from '../../app/services/syncstorage/mysql/database.ts';
 import { startBox } from '../../tools/rigs/box.ts';
+import { eventually, until } from '../../tools/waiting.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { useMysql } from '../support/mysql.ts';
 import { createSyncUser } from '../support/sync-user.ts';
 import { tempDir } from '../support/temp-dir.ts';
-import { eventually, until } from '../support/until.ts';
 
 const server = useMysql({ migrate: false, variables: { password_history: 5 } });
 const folder = tempDir();

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../tools/rigs/firefox.ts';
 import { signIn, syncs } from '../../tools/rigs/syncing-firefox.ts';
+import { eventually } from '../../tools/waiting.ts';
 import { inviteUser, startPrivateBox } from '../support/private-box.ts';
 import { createPrivateNetwork, type PrivateNetwork } from '../support/private-network.ts';
 import { tempDir } from '../support/temp-dir.ts';
-import { eventually } from '../support/until.ts';
 import { fileOf, releasesWith, unpack } from './released.ts';
 
 jest.setTimeout(600_000);

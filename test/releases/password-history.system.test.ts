@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { startBox, type TestBox } from '../../tools/rigs/box.ts';
+import { eventually } from '../../tools/waiting.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import {
   createUserWithVersion,
@@ -14,7 +15,6 @@ import {
 } from '../support/password-history-box.ts';
 import { fixedPorts } from '../support/ports.ts';
 import { tempDir } from '../support/temp-dir.ts';
-import { eventually } from '../support/until.ts';
 import { fileOf, unpack } from './released.ts';
 
 jest.setTimeout(240_000);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { findPorts } from '../../app/box/network/ports.ts';
 import { startBox, type TestBox } from '../../tools/rigs/box.ts';
-import { eventually } from '../support/until.ts';
+import { eventually } from '../../tools/waiting.ts';
 import { type FixtureStore, fileOf, unpack, usersOf } from './released.ts';
 
 /** Another test's box may have the same ports, and Cassandra can take minutes to start. */

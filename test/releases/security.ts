@@ -4,8 +4,8 @@ import { expect } from '@jest/globals';
 import { createAccountsClient, type Session } from '../../app/client/client.ts';
 import { waitForEmails } from '../../tools/prove/services/mailbox.ts';
 import type { TestBox } from '../../tools/rigs/box.ts';
+import { eventually } from '../../tools/waiting.ts';
 import { totpCode } from '../support/authenticator.ts';
-import { eventually } from '../support/until.ts';
 import type { FixtureSecurity } from './released.ts';
 
 /** Works once on each copy of the data, because it uses up codes and resets the password. */

@@ -1,16 +1,15 @@
 /** Reads a fixture user's state through the public API, as a client would. */
 
 import { createHash, randomBytes } from 'node:crypto';
-import { setTimeout as wait } from 'node:timers/promises';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { poll, systemClock } from '../../app/platform/waiting.ts';
 import type { TestBox } from '../../tools/rigs/box.ts';
 import { authorizationOf } from '../app/services/syncstorage/support/storage-service.ts';
 
 const FIREFOX = '5882386c6d801776';
-const TRIES_MAX = 10;
-const RETRY_MS = 1000;
+const AVAILABILITY_WAIT = { timeoutMs: 10_000, intervalMs: 1000, clock: systemClock };
 
 /** An entry of `expected.json`. Unverified users have none of the optional fields. */
 export interface FixtureUser {
@@ -133,7 +132,7 @@ export async function requestOauthToken(
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ client_id: FIREFOX, ...grant }),
   };
-  const response = await withRetries(() => fetch(`${accountsUrl}/v1/oauth/token`, request));
+  const response = await sendUntilAvailable(() => fetch(`${accountsUrl}/v1/oauth/token`, request));
   if (response.status !== 200) throw new Error(`the ${grant['grant_type']} grant failed: ${await response.text()}`);
   return (await response.json()) as { access_token: string };
 }
@@ -156,13 +155,13 @@ export async function findRecords(
 ): Promise<Records> {
   const { kid } = deriveSyncKey({ kB, keysChangedAt: rotated });
   const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': kid };
-  const response = await withRetries(() => fetch(tokensUrl, { headers }));
+  const response = await sendUntilAvailable(() => fetch(tokensUrl, { headers }));
   const token = (await response.json()) as ServiceToken & { api_endpoint: string };
   const read = async (path: string): Promise<unknown> => {
     const url = new URL(token.api_endpoint + path);
     const request = { method: 'GET', resource: url.pathname + url.search, host: url.hostname, port: Number(url.port) };
     const authorization = authorizationOf(token, { ...request, ts: Math.floor(Date.now() / 1000) });
-    const stored = await withRetries(() => fetch(url, { headers: { authorization } }));
+    const stored = await sendUntilAvailable(() => fetch(url, { headers: { authorization } }));
     if (stored.status !== 200) throw new Error(`${path}: status ${stored.status}`);
     return stored.json();
   };
@@ -178,7 +177,7 @@ export async function readAssignment(
   tokensUrl: string,
   headers: Readonly<Record<string, string>>,
 ): Promise<Assignment> {
-  const response = await withRetries(() => fetch(tokensUrl, { headers }));
+  const response = await sendUntilAvailable(() => fetch(tokensUrl, { headers }));
   const assignment = (await response.json()) as { uid?: number; api_endpoint?: string };
   if (assignment.uid === undefined || assignment.api_endpoint === undefined)
     throw new Error(`the response has no Sync token: ${JSON.stringify(assignment)}`);
@@ -186,10 +185,6 @@ export async function readAssignment(
 }
 
 /** Retries on 503, which a busy host may return. */
-async function withRetries(send: () => Promise<Response>): Promise<Response> {
-  for (let tries = 1; ; tries += 1) {
-    const response = await send();
-    if (response.status !== 503 || tries === TRIES_MAX) return response;
-    await wait(RETRY_MS);
-  }
+function sendUntilAvailable(send: () => Promise<Response>): Promise<Response> {
+  return poll(AVAILABILITY_WAIT, send, ({ status }) => status !== 503);
 }

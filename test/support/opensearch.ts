@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from './until.ts';
+import { until } from '../../tools/waiting.ts';
 
 /** Includes downloading the jars on the first run. */
 export const OPENSEARCH_START_TIMEOUT_MS = 900_000;

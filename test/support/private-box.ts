@@ -1,7 +1,8 @@
 /** Runs a box (the single-host deployment) in a private network, and signs up its users there. */
 
 import type { TestFirefox } from '../../tools/rigs/firefox.ts';
-import { submitForm, until } from '../../tools/rigs/syncing-firefox.ts';
+import { submitForm } from '../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../tools/waiting.ts';
 import type { PrivateNetwork, PrivateServer } from './private-network.ts';
 
 const NODE = [process.execPath, '--disable-warning=ExperimentalWarning'];

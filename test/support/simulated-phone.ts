@@ -5,10 +5,10 @@ import { compactDecrypt } from 'jose';
 import type { BrowserContext, Page } from 'playwright-core';
 import { decodeQR } from 'qr/decode.js';
 import { SESSION_SCOPE, SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { until } from '../../tools/waiting.ts';
 import { simulateFirefox } from './simulated-firefox.ts';
 import { callStorageNode } from './storage-node.ts';
 import { requestStorageToken } from './sync-requests.ts';
-import { until } from './until.ts';
 
 export type SimulatedPhone = Awaited<ReturnType<typeof simulatePhone>>;
 

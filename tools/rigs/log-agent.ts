@@ -9,7 +9,7 @@ import { LOG_FOLDERS, type LogFolders } from '../../app/host/log-agent/folders.t
 import { prepareLogAgent } from '../../app/host/log-agent/prepare.ts';
 import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import type { Log } from '../../app/platform/log.ts';
-import { waitUntil } from '../waiting.ts';
+import { until } from '../waiting.ts';
 import { envelopeOf, type RelpServer, startRelpServer } from './relp-server.ts';
 import { readUnit } from './unit-file.ts';
 
@@ -120,7 +120,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     output += chunk;
   });
   const ended = once(child, 'exit').then(([code]) => code as number | null);
-  await waitUntil('the agent', () => existsSync(processIdFile) || child.exitCode !== null, PROCESS_WAIT);
+  await until('the agent', () => existsSync(processIdFile) || child.exitCode !== null, PROCESS_WAIT);
   const processId = Number(readFileSync(processIdFile, 'utf8'));
   const end = async (signal: 'SIGTERM' | 'SIGKILL') => {
     await endProcess(processId, signal);
@@ -157,10 +157,10 @@ async function endProcess(processId: number, signal: 'SIGTERM' | 'SIGKILL'): Pro
   };
   if (isGone()) return;
   process.kill(processId, signal);
-  await waitUntil('the agent to exit', isGone, { ...PROCESS_WAIT, timeoutMs: STOP_TIMEOUT_MS }).catch(() =>
+  await until('the agent to exit', isGone, { ...PROCESS_WAIT, timeoutMs: STOP_TIMEOUT_MS }).catch(() =>
     process.kill(processId, 'SIGKILL'),
   );
-  await waitUntil('the agent to exit', isGone, PROCESS_WAIT);
+  await until('the agent to exit', isGone, PROCESS_WAIT);
 }
 
 /** Waits until the server has received all the lines. @returns the receive count of every line seen. */
@@ -168,7 +168,7 @@ export async function untilArrived(server: RelpServer, lines: readonly string[])
   const missing = new Set(lines);
   const times = new Map<string, number>();
   let seen = 0;
-  await waitUntil(
+  await until(
     `${lines.length} lines`,
     () => {
       for (; seen < server.frames.length; seen++) {

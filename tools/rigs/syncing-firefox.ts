@@ -4,11 +4,12 @@ import type { Page } from 'puppeteer-core';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { waitForEmails } from '../prove/services/mailbox.ts';
-import { waitUntil } from '../waiting.ts';
+import { until } from '../waiting.ts';
 import type { TestBox } from './box.ts';
 import { startFirefox, type TestFirefox } from './firefox.ts';
 
-const WAIT_TIMEOUT_MS = 45_000;
+/** Options for `until`. Each check makes Firefox work, so the checks are further apart than by default. */
+export const FIREFOX_WAIT = { timeoutMs: 45_000, intervalMs: 200 };
 
 interface User {
   readonly email: string;
@@ -48,7 +49,7 @@ export async function signIn(firefox: TestFirefox, { code, ...person }: User): P
   const page = await firefox.openSignIn();
   await submitForm(page, 'sign-in', person);
   if (code !== undefined) await submitForm(page, 'sign-in-code', { code: code() });
-  await until('signed in', async () => SYNC_SCOPE in ((await firefox.signedInUser())?.scopedKeys ?? {}));
+  await until('signed in', async () => SYNC_SCOPE in ((await firefox.signedInUser())?.scopedKeys ?? {}), FIREFOX_WAIT);
 }
 
 /**
@@ -56,12 +57,12 @@ export async function signIn(firefox: TestFirefox, { code, ...person }: User): P
  * network error.
  */
 export function syncs(firefox: TestFirefox): Promise<void> {
-  return until('synced', async () => {
-    const { login, sync } = await firefox.sync();
-    return login === 'success.login' && sync === 'success.sync';
-  });
-}
-
-export function until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
-  return waitUntil(what, condition, { timeoutMs: WAIT_TIMEOUT_MS, intervalMs: 200 });
+  return until(
+    'synced',
+    async () => {
+      const { login, sync } = await firefox.sync();
+      return login === 'success.login' && sync === 'success.sync';
+    },
+    FIREFOX_WAIT,
+  );
 }

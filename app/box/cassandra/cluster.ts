@@ -6,7 +6,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterHosts } from '../../cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan } from '../../cassandra/admin/cluster-plan.ts';
 import { openCqlSession } from '../../cassandra/admin/cql-session.ts';
@@ -23,6 +22,7 @@ import { JAVA_ARGUMENTS_FILE, renderNode } from '../../cassandra/node/configurat
 import { managementUrl } from '../../cassandra/node/management/client.ts';
 import { type Child, startChild } from '../../platform/child.ts';
 import type { Log } from '../../platform/log.ts';
+import { systemClock } from '../../platform/waiting.ts';
 import { enableSecurity } from '../../storage/cassandra/security-gate.ts';
 import { makePrivate } from '../data-folder/data-folder.ts';
 import { STOP_TIMEOUT_MS, startDatabase, stopLeftoverDatabase } from '../processes/database-process.ts';
@@ -205,7 +205,7 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
       atOnce: 1,
       ownerName: `box ${process.pid}`,
       open: openCqlSession,
-      clock: { now: Date.now, sleep },
+      clock: systemClock,
       onProgress,
     });
     // A box runs one release at a time.

@@ -13,7 +13,7 @@ import { signingSecretSchema, withMovedNodeSecrets } from '../../domain/assignme
 import type { Log } from '../../platform/log.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
-import { retry } from '../../platform/wait-for-condition.ts';
+import { retry } from '../../platform/waiting.ts';
 import { addPendingAddress, deleteOtherAddresses } from '../../services/syncstorage/store/addresses.ts';
 import type { NodeRecord } from '../../storage/assignment-ports.ts';
 import { moveNode } from '../../storage/move-node.ts';

@@ -1,7 +1,7 @@
 /** `picl-idp nodes drain`: unassigns the users of a Sync storage node at a limited rate. */
 
 import { setTimeout } from 'node:timers/promises';
-import { retry } from '../../platform/wait-for-condition.ts';
+import { retry } from '../../platform/waiting.ts';
 import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';

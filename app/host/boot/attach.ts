@@ -2,6 +2,7 @@
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import type { Log } from '../../platform/log.ts';
+import { systemClock } from '../../platform/waiting.ts';
 import { type AttachConfig, readAttachConfig } from './config.ts';
 import { associateAddress, attachVolume, type Ec2Deps } from './ec2.ts';
 import { DEVICES_FOLDER, ensureFileSystem, ensureMounted, waitForDevice } from './file-system.ts';
@@ -41,7 +42,12 @@ export async function attachToThisInstance(log: Log): Promise<void> {
 export async function attach(deps: AttachDeps, config: AttachConfig): Promise<void> {
   const { ec2, log, devicesFolder, now, intervalMs = POLL_INTERVAL_MS } = deps;
   const { instanceId, zone } = deps.machine;
-  const pollOptions = { endsAt: now() + config.ATTACH_WAIT_MS_MAX, intervalMs, now };
+  const pollOptions = {
+    startedAt: now(),
+    timeoutMs: config.ATTACH_WAIT_MS_MAX,
+    intervalMs,
+    clock: { ...systemClock, now },
+  };
 
   const target = { tag: config.ATTACH_VOLUME_TAG, zone, instanceId };
   const { id: volumeId, snapshotId } = await attachVolume({ ec2, log }, target, pollOptions);

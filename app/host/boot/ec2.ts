@@ -11,7 +11,7 @@ import {
 } from '@aws-sdk/client-ec2';
 import type { Log } from '../../platform/log.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
-import { type DeadlineOptions, pollUntil } from '../../platform/wait-for-condition.ts';
+import { type PollOptions, poll } from '../../platform/waiting.ts';
 import { AttachError } from './attach-error.ts';
 import { type Attachable, type AttachableKind, findAttachableInZone, nextAttachStep, type Tag } from './attachable.ts';
 
@@ -71,7 +71,7 @@ interface CallOptions {
 export async function attachVolume(
   deps: Ec2Deps,
   target: AttachTarget,
-  pollOptions: DeadlineOptions,
+  pollOptions: PollOptions,
 ): Promise<AttachableVolume> {
   const { ec2 } = deps;
   const describe = async () => {
@@ -108,10 +108,10 @@ export async function attachWhenFree<Resource extends Attachable>(
   { log }: Pick<Ec2Deps, 'log'>,
   { kind, describe, check, attach }: AttachMethods<Resource>,
   { tag, zone, instanceId }: AttachTarget,
-  pollOptions: DeadlineOptions,
+  pollOptions: PollOptions,
 ): Promise<Resource> {
   let lastAttempt = { id: '', why: '' };
-  const attached = await pollUntil(pollOptions, async () => {
+  const attached = await poll(pollOptions, async () => {
     const resource = findAttachableInZone(await describe(), { kind, tag, zone });
     check?.(resource);
     const next = nextAttachStep(resource, instanceId);

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type DeadlineOptions, pollUntil } from '../../platform/wait-for-condition.ts';
+import { type PollOptions, poll } from '../../platform/waiting.ts';
 import { AttachError } from './attach-error.ts';
 import { findWrittenBlock, readRange } from './blank-device.ts';
 import { command } from './command.ts';
@@ -37,11 +37,11 @@ type Signatures = Readonly<Record<string, string>>;
 export async function waitForDevice(
   volumeId: string,
   devicesFolder: string,
-  pollOptions: DeadlineOptions,
+  pollOptions: PollOptions,
 ): Promise<string> {
   // An EBS volume's serial number is its id without the hyphen.
   const link = join(devicesFolder, `nvme-Amazon_Elastic_Block_Store_${volumeId.replace('-', '')}`);
-  const device = await pollUntil(pollOptions, () => realpath(link).catch(() => undefined));
+  const device = await poll(pollOptions, () => realpath(link).catch(() => undefined));
   if (device === undefined) throw new AttachError('DEVICE_MISSING', `${link} did not appear in time`);
   return device;
 }

@@ -1,8 +1,7 @@
 /** Waits for secrets to replicate to other regions and prints the progress. */
 
 import { type Output, progressLine } from '../../../app/cli/options.ts';
-import { poll } from '../../../app/platform/wait-for-condition.ts';
-import { systemClock } from '../../project/this-process.ts';
+import { poll, systemClock } from '../../../app/platform/waiting.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import type { ReplicaState, SecretStore } from './secret-store.ts';
 

@@ -15,11 +15,11 @@ import {
 } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
-import type { Clock } from '../../../app/platform/wait-for-condition.ts';
+import type { Clock } from '../../../app/platform/waiting.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { stackName } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { CommandFailed, runCommand } from '../../aws/run-command.ts';
-import { systemClock } from '../../project/this-process.ts';
 import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-volumes.ts';
 
 /** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */

@@ -12,6 +12,7 @@ import {
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { isLoopback } from '../../../app/platform/addresses.ts';
 import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
 import { accountsUrl, internalName, journalArn } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';
@@ -20,7 +21,6 @@ import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';
 import { declaredSecrets } from '../../aws/secrets/declared-secrets.ts';
 import { openSecretStore } from '../../aws/secrets/secret-store.ts';
-import { systemClock } from '../../project/this-process.ts';
 import { readBackups } from './aws-backups.ts';
 import { openAwsHosts } from './aws-hosts.ts';
 import { watchPortForward } from './port-forward.ts';

@@ -8,9 +8,10 @@ import { type Consistency, type CqlSession, openCqlSession } from '../../../app/
 import { readReplicatingRegions, readReplication } from '../../../app/cassandra/admin/replication.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { activeFence, type Fence, RETURNING_PREFIX } from '../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { confirmByName, type Prompt, systemClock } from '../../project/this-process.ts';
+import { confirmByName, type Prompt } from '../../project/this-process.ts';
 import { findNodesWithoutHeartbeat } from '../cluster/alive.ts';
 import { openTarget } from '../cluster/open-target.ts';
 import { catchUpAccounts } from './catch-up.ts';

@@ -6,11 +6,11 @@
 import { sql } from 'kysely';
 import { uidAfterLoss } from '../../../app/domain/assignments/least-uid.ts';
 import { explain } from '../../../app/platform/explain.ts';
-import { poll } from '../../../app/platform/wait-for-condition.ts';
+import { poll, systemClock } from '../../../app/platform/waiting.ts';
 import { type ReplicationRow, readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import { raiseSequences } from '../../../app/storage/mysql/sequences.ts';
 import type { Sequences, SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
-import { confirmByName, type Prompt, systemClock } from '../../project/this-process.ts';
+import { confirmByName, type Prompt } from '../../project/this-process.ts';
 
 /** The MySQL servers of two regions. Both operations must be safe to repeat, also after an interruption. */
 export interface Topology {

@@ -3,6 +3,7 @@
 import { query } from '../../../app/cli/store/sql/export.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { explain } from '../../../app/platform/explain.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { replayEntries, replayEntry } from '../../../app/storage/journal/replay.ts';
@@ -11,7 +12,6 @@ import type { AccountEvent } from '../../../app/storage/records.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
 import { createSqlStore } from '../../../app/storage/sql/store.ts';
-import { systemClock } from '../../project/this-process.ts';
 
 /** The journal has no sign-outs, so no credential survives. Queued emails contain one-time codes. */
 const CREDENTIAL_TABLES = ['sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];

@@ -3,12 +3,12 @@
 import { askYesNo } from '../../../app/cli/ask.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import { type Output, progressLine } from '../../../app/cli/options.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { otherSyncNode, servingStore } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';
 import { readDatabase } from '../../aws/detached-aurora.ts';
 import { usersPerNodeByPopulation } from '../../cost/sync-capacity.ts';
-import { systemClock } from '../../project/this-process.ts';
 import { openDbwriterTunnel } from '../../remote/dbwriters.ts';
 import { selectSyncNodes } from './connect.ts';
 import { describeEvacuation, evacuate, notWritable, planEvacuation } from './evacuation.ts';

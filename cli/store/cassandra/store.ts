@@ -6,7 +6,7 @@ import { type CqlSession, connectAsOperator, openCqlSession } from '../../../app
 import type { CassandraLogins } from '../../../app/cassandra/admin/logins.ts';
 import { SERVICE_ROLES } from '../../../app/cassandra/admin/steps/roles.ts';
 import type { MovableStore } from '../../../app/cli/store/ports.ts';
-import { retry } from '../../../app/platform/wait-for-condition.ts';
+import { retry, systemClock } from '../../../app/platform/waiting.ts';
 import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
@@ -19,7 +19,7 @@ import { acquireLock } from '../../cassandra/ring/lock.ts';
 import { repairAll } from '../../cassandra/ring/repair/steps.ts';
 import { lazySession, openSession } from '../../cassandra/ring/session.ts';
 import { stepText } from '../../cassandra/ring/steps.ts';
-import { processLabel, systemClock } from '../../project/this-process.ts';
+import { processLabel } from '../../project/this-process.ts';
 import { createCassandraExport } from './export.ts';
 import { createCassandraImport, DATA_TABLES, writeCassandraMarker } from './import.ts';
 import { createScan } from './scan.ts';
@@ -77,7 +77,7 @@ export async function openCassandraStore(
     read: async (cql) => (await session.read(cql)).filter(({ number }) => number !== markers.MARKER_MIGRATION),
   });
   const connection = await connectAsOperator(contact, logins.operator);
-  const client = withRetries(
+  const client = retryingClient(
     createCassandraClient({
       driver: { client: connection.client, nodes: () => [], dataCentres: () => [], shutdown: connection.close },
       ...CLIENT_LIMITS,
@@ -133,7 +133,7 @@ async function setPseudoMigration(session: CqlSession, marker: markers.MoveMarke
 }
 
 /** Among millions of requests, some time out. Reads and plain writes are safe to repeat. */
-function withRetries(client: CassandraClient): CassandraClient {
+function retryingClient(client: CassandraClient): CassandraClient {
   const options: Parameters<typeof retry>[1] = {
     shouldRetry: (error, attempt) => error instanceof StoreUnavailable && attempt <= RETRY_DELAYS_MS.length,
     pause: (_error, attempt) => sleep(RETRY_DELAYS_MS[attempt - 1]),

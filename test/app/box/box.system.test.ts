@@ -15,8 +15,8 @@ import { httpGet } from '../../../app/box/health/health-checks.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { descendantProcesses, signalProcess } from '../../../tools/rigs/processes.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 const START_MS = 60_000;
 const RECOVERY_TIMEOUT_MS = 50_000;

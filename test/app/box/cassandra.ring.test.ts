@@ -9,12 +9,12 @@ import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
 import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { identityOf, isAlive } from '../../../tools/rigs/cassandra/process-identity.ts';
 import { signalProcess } from '../../../tools/rigs/processes.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { probeReleasedServices } from '../../releases/refusal.ts';
 import { enroll } from '../../support/authenticator.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 /** Allows for a busy host and for downloading the jars on the first run. */
 const START_TIMEOUT_MS = 400_000;

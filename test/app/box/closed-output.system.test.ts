@@ -5,9 +5,9 @@ import { globSync, readFileSync } from 'node:fs';
 import { expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { stopProcess } from '../../../tools/service-process.ts';
+import { until } from '../../../tools/waiting.ts';
 import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 jest.setTimeout(180_000);
 

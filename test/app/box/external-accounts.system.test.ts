@@ -8,13 +8,13 @@ import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import type { JWTPayload } from 'jose';
 import { findPorts } from '../../../app/box/network/ports.ts';
 import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../support/accounts-stand-in.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
 import { downloadTab, requestStorageToken, uploadTab } from '../../support/sync-requests.ts';
 import { createSyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 jest.setTimeout(120_000);
 

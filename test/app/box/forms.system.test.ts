@@ -14,12 +14,12 @@ import { findPorts } from '../../../app/box/network/ports.ts';
 import { type AccountsClient, createAccountsClient } from '../../../app/client/client.ts';
 import { pendingSecrets, signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { findAccess } from '../../releases/users.ts';
 import { startAccountsStandIn } from '../../support/accounts-stand-in.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { keyIdAt } from '../../support/sync-requests.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 jest.setTimeout(120_000);
 

@@ -10,7 +10,7 @@ import { type BoxCertificate, openCertificate } from '../../../app/box/network/c
 import { findPorts } from '../../../app/box/network/ports.ts';
 import { createKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { descendantProcesses } from '../../../tools/rigs/processes.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 import { runAsService, type ServiceRun } from './children/system-service.ts';
 
 jest.setTimeout(180_000);

@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { signalProcess } from '../../../tools/rigs/processes.ts';
-import { eventually, until } from '../../support/until.ts';
+import { eventually, until } from '../../../tools/waiting.ts';
 
 jest.setTimeout(180_000);
 

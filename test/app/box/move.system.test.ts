@@ -7,9 +7,9 @@ import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
-import { until } from '../../support/until.ts';
 
 const STEP_MS = 120_000;
 const ANA = { email: 'ana@example.org', password: 'a password' };

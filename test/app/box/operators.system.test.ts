@@ -5,10 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../../app/cli/assignments/commands.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { callStorageNode, type StorageNode, startStorageNode } from '../../support/storage-node.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';
-import { until } from '../../support/until.ts';
 
 const STEP_MS = 60_000;
 /** The storage service reloads its secrets every 10 s, and the token server every 30 s. */

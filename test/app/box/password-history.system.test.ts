@@ -7,6 +7,7 @@ import { purge } from '../../../app/cli/assignments/purge.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { captureCommand, piclIdp } from '../../support/cli/picl-idp.ts';
 import {
   type Credentials,
@@ -17,7 +18,6 @@ import {
   unerasedVersions,
 } from '../../support/password-history-box.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 jest.setTimeout(180_000);
 

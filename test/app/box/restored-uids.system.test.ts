@@ -7,11 +7,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from '@jest/globals';
 import { storageAuthorization } from '../../../app/box/node-secrets/node-request.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { fixedPorts } from '../../support/ports.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 const [, SKIP_UIDS = ''] = /-- SQLite\n(.*)/.exec(readFileSync('docs/operations/token-server.md', 'utf8')) ?? [];
 const folder = tempDir();

@@ -11,12 +11,12 @@ import { createServiceCaller } from '../../../app/platform/service-call/caller.t
 import { OPERATOR_COMMANDS } from '../../../app/storage/commands/table.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { enroll } from '../../support/authenticator.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 let box: TestBox;
 let metricsUrl: string;

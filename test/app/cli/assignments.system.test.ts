@@ -9,6 +9,7 @@ import { startPurging } from '../../../app/box/storage-nodes/storage-nodes.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../../app/cli/assignments/commands.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import {
   callStorageNode,
@@ -18,7 +19,6 @@ import {
   startStorageNode,
 } from '../../support/storage-node.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';
-import { until } from '../../support/until.ts';
 
 const STEP_MS = 60_000;
 const NOWHERE = 'https://gone.example.org';

@@ -12,9 +12,9 @@ import {
   withNodeSecret,
 } from '../../../app/domain/assignments/signing-secret.ts';
 import { writeSecretFile } from '../../../app/platform/secret-file.ts';
+import { until } from '../../../tools/waiting.ts';
 import { echoToken, type NodeResponse, type StorageNode, startStorageNode } from '../../support/storage-node.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 let folder: string;
 let node: StorageNode;

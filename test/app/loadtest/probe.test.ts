@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { createLagReader, createLagWriter, type LagSample, probe } from '../../../app/loadtest/store/probe.ts';
 import type { CassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 import { simulatedCassandra } from '../storage/cassandra/simulated-cassandra.ts';
 
 /** Times in these tests are relative to this second. */

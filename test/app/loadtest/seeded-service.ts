@@ -6,9 +6,9 @@ import { type BrowserIdPublicKey, createAccountsClient } from '../../../app/clie
 import { stretchPassword } from '../../../app/domain/accounts/verifier.ts';
 import { type SeededAccounts, seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { type SeedTarget, seed } from '../../../app/loadtest/store/seed.ts';
+import { until } from '../../../tools/waiting.ts';
 import { startAccountsService } from '../../support/accounts-service.ts';
 import { PUBLIC_URL, type StoreBacking, TEST_KEYRING } from '../../support/store-fixture.ts';
-import { until } from '../../support/until.ts';
 
 export const SECRET = '{"x":"0123456789abcdef0123456789abcdef01234567"}';
 export const ACCOUNTS = seededAccounts(SECRET);

@@ -9,9 +9,9 @@ import { renderMail } from '../../../app/mail/render.ts';
 import { openSesTransport } from '../../../app/mail/transport-ses.ts';
 import { readQueue } from '../../../app/platform/queue-reader.ts';
 import { readBounceMessage } from '../../../app/services/dbwriter/bounces.ts';
+import { until } from '../../../tools/waiting.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
 import { SILENT } from '../../support/store-fixture.ts';
-import { until } from '../../support/until.ts';
 import { CODE, ID, SETTINGS, TO, UID } from './fixture.ts';
 
 const closing: (() => unknown)[] = [];

@@ -7,7 +7,7 @@ import {
   type FailoverPool,
   type FailoverPoolOptions,
 } from '../../../app/platform/failover/pool.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 import { PROBE_PATH, startZones, type Zone, type Zones } from '../../support/zones.ts';
 
 /** Longer than any test: only the timer that a test shortens can fire. */

@@ -13,9 +13,9 @@ import {
   listeningPort,
   registerProbes,
 } from '../../../app/platform/http-server.ts';
+import { until } from '../../../tools/waiting.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 const RELEASE = { version: '1.2.3', commit: 'c0ffee', source: 'picl-idp', release: 'abc' };
 

@@ -11,7 +11,7 @@ import { expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { type LogObject, readJsonLine } from '../../../app/platform/log-lines.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 
 jest.setTimeout(300_000);
 

@@ -9,8 +9,8 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { limitConnections } from '../../../app/platform/connection-limit.ts';
 import { forwardingOf } from '../../../app/platform/forwarding.ts';
 import { createHttpServer } from '../../../app/platform/http-server.ts';
+import { until } from '../../../tools/waiting.ts';
 import { SILENT } from '../../support/store-fixture.ts';
-import { until } from '../../support/until.ts';
 
 const CONNECTIONS_MAX = 1024;
 const cleanups: (() => unknown)[] = [];

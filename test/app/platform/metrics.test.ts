@@ -5,7 +5,7 @@ import { createHttpServer } from '../../../app/platform/http-server.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { createMetrics, logMetrics } from '../../../app/platform/metrics.ts';
 import { measureRequests } from '../../../app/platform/request-metrics.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 
 let end: (() => void) | undefined;
 afterEach(() => end?.());

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent, request } from 'undici';
 import { signalProcess } from '../../../tools/rigs/processes.ts';
+import { until } from '../../../tools/waiting.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 import { type Program, runProgram } from './children/run-program.ts';
 
 const CLIENTS = 8;

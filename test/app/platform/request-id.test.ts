@@ -10,7 +10,7 @@ import { createLogger } from '../../../app/platform/log.ts';
 import { currentRequestId, withRequestId } from '../../../app/platform/request-id.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { createServiceCallVerifier } from '../../../app/platform/service-call/verifier.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 
 const SECRETS = { current: { id: 'webhead-1', key: 'aa'.repeat(32) } };
 const HOST = '127.0.0.1';

@@ -7,9 +7,9 @@ import { createCa, createNodeCertificate } from '../../../app/platform/certifica
 import { createServiceCaller, type ServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
+import { until } from '../../../tools/waiting.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 import { startZones, type Zones } from '../../support/zones.ts';
 
 const folder = tempDir();

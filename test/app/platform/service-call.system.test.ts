@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from '@jest/globals';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../../tools/waiting.ts';
 
 test('an idle connection gets a keepalive probe within seconds, to detect a failed zone early', async () => {
   const server = createServer({ keepAliveTimeout: 75_000 }, (_request, response) => response.end('{}'));

@@ -5,8 +5,8 @@ import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { createLazyStore, openAtStart } from '../../../app/storage/lazy-store.ts';
+import { until } from '../../../tools/waiting.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
-import { until } from '../../support/until.ts';
 
 function setup({ failures = 0, maxBackoffMs = 250 } = {}) {
   const counts = { opened: 0, closed: 0 };

@@ -5,11 +5,11 @@ import { storedBearerId } from '../../../app/domain/accounts/tokens.ts';
 import { SESSION_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
+import { until } from '../../../tools/waiting.ts';
 import { type AccountsService, startAccountsService } from '../../support/accounts-service.ts';
 import { tokenIdOf } from '../../support/bearer-fetch.ts';
 import { bySession, NOTES, type SignedInClients, signUp, storedIdOf } from '../../support/signed-in-clients.ts';
 import type { StoreBacking } from '../../support/store-fixture.ts';
-import { until } from '../../support/until.ts';
 
 type Phone = Awaited<ReturnType<SignedInClients['signInPhone']>>;
 const refreshId = (token: string) => storedBearerId('refreshToken', token);

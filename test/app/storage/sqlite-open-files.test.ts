@@ -22,8 +22,8 @@ import { openRecords } from '../../../app/services/syncstorage/store/database.ts
 import { createSqliteStore } from '../../../app/services/syncstorage/store/store.ts';
 import { findLostLog } from '../../../app/storage/sqlite-damage.ts';
 import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
+import { eventually, until } from '../../../tools/waiting.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually, until } from '../../support/until.ts';
 import { NODE, START, serveStore } from '../services/syncstorage/support/storage-service.ts';
 import { accountOf } from './records.ts';
 import { openEmbedded, openEmbeddedReader } from './sql/temporary.ts';

@@ -21,11 +21,11 @@ import { openRoute } from '../../../cli/mysql/aurora/route.ts';
 import { checkedFetch, createOperator, regionalDispatcher } from '../../../cli/smoke-test/access.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { descendantProcesses } from '../../../tools/rigs/processes.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { prod } from '../../fixtures/regions/prod.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { startSsmAccount } from '../../support/cli/ssm-account.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 const PROD = environmentSchema.parse(prod);
 const HOST = 'dbwriter.internal.idp.example.org';

@@ -14,12 +14,12 @@ import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import { FIRST_RELEASE, releaseIn } from '../../../regions/releases.ts';
 import type { RecordedImages } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import { until } from '../../../tools/waiting.ts';
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { FIXTURES } from '../../fixtures/environments.ts';
 import { type AwsApi, startAwsApi } from '../../support/aws-api.ts';
 import { createPipelines } from '../../support/stand-in-pipelines.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 const TEST_TIMEOUT_MS = 120_000;
 const ACCOUNT = '333333333333';

@@ -27,10 +27,10 @@ import { createCredentials, type MysqlServer, startMysqlServer } from '../../../
 import type { Member } from '../../../tools/rehearse/aurora/global-database.ts';
 import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
 import { inspect } from '../../../tools/trial/inspect.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { openMysqlStore } from '../../support/mysql.ts';
 import { addAccount, assignUser } from '../../support/stores.ts';
-import { eventually } from '../../support/until.ts';
 import { startAuroraAccount } from './support/aurora-account.ts';
 
 jest.setTimeout(1_200_000);

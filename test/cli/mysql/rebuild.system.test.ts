@@ -14,6 +14,7 @@ import { readKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { advancePosition, readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import type { Member } from '../../../tools/rehearse/aurora/global-database.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { shellAfter } from '../../e2e/rehearsals/two-regions/operator-shell.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { startAccountsService } from '../../support/accounts-service.ts';
@@ -23,7 +24,6 @@ import { openMysqlStore } from '../../support/mysql.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../support/secured-user.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { assignUser } from '../../support/stores.ts';
-import { eventually } from '../../support/until.ts';
 import { startAuroraAccount } from './support/aurora-account.ts';
 
 jest.setTimeout(600_000);

@@ -13,8 +13,8 @@ import { openSelfManaged } from '../../../cli/mysql/region/self-managed.ts';
 import { createLink, type Link } from '../../../tools/mysql/link.ts';
 import { type MysqlPair, REGIONS, startMysqlPair } from '../../../tools/mysql/pair.ts';
 import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../tools/waiting.ts';
 import { SILENT } from '../../support/store-fixture.ts';
-import { until } from '../../support/until.ts';
 
 /** This applies to the setup and to the scenario. It only detects a hang, so it allows for a heavily loaded host. */
 jest.setTimeout(15 * MINUTE_MS);

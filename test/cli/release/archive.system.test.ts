@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, jest, test } from '@jest/globals';
 import { writeStandalone } from '../../../cli/release/archive.ts';
+import { until } from '../../../tools/waiting.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 
 jest.setTimeout(180_000);
 

@@ -10,6 +10,7 @@ import { initializeCluster } from '../../../app/cassandra/admin/initialize-clust
 import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
 import { revokePermissions } from '../../../app/cassandra/admin/steps/roles.ts';
 import { managementUrl } from '../../../app/cassandra/node/management/client.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { listPendingMigrations } from '../../../app/storage/cassandra/migrate.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
 import { isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
@@ -19,16 +20,15 @@ import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
 import { readAllLogins } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
 import { lazySession } from '../../../cli/cassandra/ring/session.ts';
-import { systemClock } from '../../../cli/project/this-process.ts';
 import { createScan } from '../../../cli/store/cassandra/scan.ts';
 import { openClusterStore } from '../../../cli/store/cassandra/store.ts';
 import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
 import { disableSecurity } from '../../support/disable-security.ts';
 import { SESSION_IDLE_MS, SILENT } from '../../support/store-fixture.ts';
 import { addAccount } from '../../support/stores.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 import { fill, OWNER, observe } from './sample.ts';
 import { asDbwriter, HOST, move, sqliteStore, type TestStore } from './stores.ts';
 

@@ -4,9 +4,9 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import { createRandom, type Random } from '../../../tools/prove/workload/random.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { fixedPorts } from '../../support/ports.ts';
 import { SEED } from '../../support/seed.ts';
-import { until } from '../../support/until.ts';
 import { startWorkload } from './workload.ts';
 
 const BETWEEN_KILLS_MS_MIN = 200;

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
-import { eventually } from '../../support/until.ts';
+import { eventually } from '../../../tools/waiting.ts';
 
 const START_MS = 180_000;
 const PASSWORD = 'a password without neighbours';

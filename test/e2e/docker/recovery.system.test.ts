@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { hasFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { signIn, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { eventually, until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 import { revealToken, signInAsAdmin } from '../../support/admin.ts';
 import { buildBaseImages } from '../../support/docker/base-images.ts';
@@ -25,7 +26,6 @@ import { scheduleResticCopy } from '../../support/docker/restic.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
 import { inviteUser } from '../../support/private-box.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
-import { eventually, until } from '../../support/until.ts';
 
 jest.setTimeout(1_800_000);
 

@@ -2,6 +2,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { buildBaseImages } from '../../support/docker/base-images.ts';
 import { codeBlocks, currentSources, publish } from '../../support/docker/guides.ts';
 import { DOMAIN, type DockerHost, startDockerHost } from '../../support/docker/host.ts';
@@ -17,7 +18,6 @@ import {
 } from '../../support/docker/installation.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
-import { eventually } from '../../support/until.ts';
 
 jest.setTimeout(1_800_000);
 

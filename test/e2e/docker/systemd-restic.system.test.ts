@@ -4,10 +4,10 @@ import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
+import { eventually } from '../../../tools/waiting.ts';
 import { codeBlocks } from '../../support/docker/guides.ts';
 import { startDockerHost } from '../../support/docker/host.ts';
 import { scheduleResticCopy } from '../../support/docker/restic.ts';
-import { eventually } from '../../support/until.ts';
 
 jest.setTimeout(900_000);
 

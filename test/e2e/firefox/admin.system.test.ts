@@ -7,7 +7,8 @@ import type { Page } from 'puppeteer-core';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { signIn, signUp, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, signUp, submitForm, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { printedAdminUrl } from '../../support/admin.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -18,7 +19,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
 
 const textOf = (page: Page, selector: string) => page.$eval(selector, ({ textContent }) => textContent ?? '');
 const shows = (page: Page, selector: string, text: RegExp) =>
-  until(`${text} in ${selector}`, async () => text.test(await textOf(page, selector)));
+  until(`${text} in ${selector}`, async () => text.test(await textOf(page, selector)), FIREFOX_WAIT);
 
 async function press(page: Page, label: string, within = 'main'): Promise<void> {
   await page.bringToFront();
@@ -77,13 +78,18 @@ async function openAdminPage(firefox: TestFirefox, box: TestBox): Promise<Page> 
     await admin.locator('dialog .danger').click();
     await shows(admin, '#status', /locked and signed out/);
     // Firefox resets its sync status when it drops the credentials, so the status would not show the failure.
-    await until('a rejected sync', async () => {
-      await firefox.sync();
-      return /"service":"syncstorage".*"statusCode":401.*the token is revoked/.test(box.logs());
-    });
+    await until(
+      'a rejected sync',
+      async () => {
+        await firefox.sync();
+        return /"service":"syncstorage".*"statusCode":401.*the token is revoked/.test(box.logs());
+      },
+      FIREFOX_WAIT,
+    );
     await until(
       'the loss of the Sync key',
       async () => !(SYNC_SCOPE in ((await firefox.signedInUser())?.scopedKeys ?? {})),
+      FIREFOX_WAIT,
     );
   });
 
@@ -93,10 +99,14 @@ async function openAdminPage(firefox: TestFirefox, box: TestBox): Promise<Page> 
     await signUp(accounts, ANA);
     const firefox = track(await startFirefox({ accountsUrl: accounts.accountsUrl, foundBy: server.dataFolder }));
     await signIn(firefox, ANA);
-    await until('the rejection', async () => {
-      const { login } = await firefox.sync();
-      return login !== 'success.login' && server.logs().includes('rejected a user');
-    });
+    await until(
+      'the rejection',
+      async () => {
+        const { login } = await firefox.sync();
+        return login !== 'success.login' && server.logs().includes('rejected a user');
+      },
+      FIREFOX_WAIT,
+    );
     const admin = await openAdminPage(firefox, server);
     await shows(admin, '#rejected', /from 127\.0\.0\.1.*Firefox/);
     expect(await textOf(admin, '#rejected strong')).toBe((await firefox.signedInUser())?.uid);

@@ -7,12 +7,12 @@ import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '
 import type { Preferences } from '../../../app/platform/firefox-preferences.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { descendantProcesses } from '../../../tools/rigs/processes.ts';
-import { signIn, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { eventually, until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 import { inviteUser, type PrivateBox, startPrivateBox } from '../../support/private-box.ts';
 import { createPrivateNetwork, type PrivateNetwork } from '../../support/private-network.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 jest.setTimeout(600_000);
 
@@ -121,7 +121,11 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
     await inviteUser(accounts, first, ANA);
     for (const firefox of [first, second]) await signIn(firefox, ANA);
     const findUid = () => /picl-idp users allow ([0-9a-f]{32})/.exec(box.logs())?.[1];
-    await until('rejected', async () => (await first.sync()).login !== 'success.login' && findUid() !== undefined);
+    await until(
+      'rejected',
+      async () => (await first.sync()).login !== 'success.login' && findUid() !== undefined,
+      FIREFOX_WAIT,
+    );
     await box.piclIdp('users', 'allow', findUid() ?? '');
 
     await expectSyncInBothDirections(first, second);

@@ -6,7 +6,8 @@ import { findPorts } from '../../../app/box/network/ports.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { signIn, signUp, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, signUp, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { tempDir } from '../../support/temp-dir.ts';
@@ -63,7 +64,11 @@ const PREFERENCE = 'services.sync.tokenServerURI';
     await dataOf(first).saveLogin(LOGIN);
     await signIn(first, ANA);
     const findCommand = () => /picl-idp (users allow \w+ --data [^"]+)/.exec(server.logs())?.[1];
-    await until('rejected', async () => (await first.sync()).login !== 'success.login' && findCommand() !== undefined);
+    await until(
+      'rejected',
+      async () => (await first.sync()).login !== 'success.login' && findCommand() !== undefined,
+      FIREFOX_WAIT,
+    );
     expect(await listUsers(server)).toEqual([]);
     await piclIdp((findCommand() ?? '').split(' '));
     await syncs(first);
@@ -110,7 +115,12 @@ const PREFERENCE = 'services.sync.tokenServerURI';
     await until(
       'the reset',
       async () => (await first.preference('identity.sync.tokenserver.uri')) !== server.tokensUrl,
+      FIREFOX_WAIT,
     );
-    await until('the default', async () => (await first.preference(PREFERENCE)) === `${server.tokensUrl}/`);
+    await until(
+      'the default',
+      async () => (await first.preference(PREFERENCE)) === `${server.tokensUrl}/`,
+      FIREFOX_WAIT,
+    );
   });
 });

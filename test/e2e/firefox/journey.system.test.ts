@@ -16,7 +16,8 @@ import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { type RecordingForwarder, startRecordingForwarder } from '../../../tools/rigs/recording-forwarder.ts';
-import { signIn, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 
 const STEP_MS = 120_000;
 const EMAIL = 'ana@example.org';
@@ -101,7 +102,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
       const mailed = await first.browser.newPage();
       await mailed.goto(link.replace(/[\\"<>].*$/, ''));
       await mailed.locator('#verify button').click();
-      await until('signed in', async () => (await first.signedInUser())?.verified === true);
+      await until('signed in', async () => (await first.signedInUser())?.verified === true, FIREFOX_WAIT);
       const user = await first.signedInUser();
       const key = await expectedKey(PASSWORD);
       expect(user).toMatchObject({ email: EMAIL, deviceId: expect.stringMatching(/^[0-9a-f]{32}$/) });
@@ -175,11 +176,15 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
       const before = await expectedKey(CHANGED);
       const { passwordForgotToken } = await client.sendForgotCode(EMAIL);
       let code = '';
-      await until('the password reset email', async () => {
-        const mails = JSON.stringify(await waitForEmails(box.mailUrl, EMAIL, 1));
-        [, code = ''] = /complete_reset_password\S*?code=([0-9a-f]{32})/.exec(mails) ?? [];
-        return code !== '';
-      });
+      await until(
+        'the password reset email',
+        async () => {
+          const mails = JSON.stringify(await waitForEmails(box.mailUrl, EMAIL, 1));
+          [, code = ''] = /complete_reset_password\S*?code=([0-9a-f]{32})/.exec(mails) ?? [];
+          return code !== '';
+        },
+        FIREFOX_WAIT,
+      );
       const accountResetToken = await client.verifyForgotCode(passwordForgotToken, code);
       await client.resetAccount({ accountResetToken, email: EMAIL, newPassword: RESET });
       expect(await first.checkSession()).toBe(false);
@@ -198,16 +203,20 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
     'signs out, signs in again, and deletes the account',
     async () => {
       await first.signOut();
-      await until('signed out', async () => (await first.signedInUser()) === undefined);
+      await until('signed out', async () => (await first.signedInUser()) === undefined, FIREFOX_WAIT);
       const { sessionToken } = await client.login({ email: EMAIL, password: RESET });
-      await until('no other session', async () => (await client.attachedClients(sessionToken)).length === 1);
+      await until(
+        'no other session',
+        async () => (await client.attachedClients(sessionToken)).length === 1,
+        FIREFOX_WAIT,
+      );
       await signIn(first, { email: EMAIL, password: RESET });
       const page = await first.browser.newPage();
       await page.goto(`${front.url}/settings`);
       await page.locator('#signed-in details:has(#destroy) summary').click();
       await fill(page, 'destroy', { password: RESET });
       await page.waitForSelector('#status ::-p-text(begin in the settings of Firefox)');
-      await until('signed out', async () => (await first.signedInUser()) === undefined);
+      await until('signed out', async () => (await first.signedInUser()) === undefined, FIREFOX_WAIT);
       expect(await client.accountExists(EMAIL)).toBe(false);
     },
     STEP_MS,

@@ -3,7 +3,15 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { signIn, signUp, startSyncingFirefox, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import {
+  FIREFOX_WAIT,
+  signIn,
+  signUp,
+  startSyncingFirefox,
+  submitForm,
+  syncs,
+} from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -51,7 +59,7 @@ function actAsUserWithSeveralProfiles(): void {
     await dataOf(firefox).saveLogin(LOGIN);
     await syncs(firefox);
     await firefox.signOut();
-    await until('signed out', async () => (await firefox.signedInUser()) === undefined);
+    await until('signed out', async () => (await firefox.signedInUser()) === undefined, FIREFOX_WAIT);
     await firefox.stop();
 
     firefox = await startFirefox({ accountsUrl: box.accountsUrl, profileFolder });

@@ -7,7 +7,8 @@ import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasBrowser, startBareBrowser } from '../../../tools/rigs/browser.ts';
 import { hasFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { startSyncingFirefox, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, startSyncingFirefox, submitForm, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { enroll, totpCode } from '../../support/authenticator.ts';
 import { fixedPorts } from '../../support/ports.ts';
 import { readBookmarks, scanScreenshot, simulatePhone } from '../../support/simulated-phone.ts';
@@ -45,7 +46,7 @@ const BOOKMARK = { title: 'Seen on the phone', url: 'https://example.org/paired'
     await page.locator('#device-phone > summary').click();
     await Promise.all([page.waitForNavigation(), page.locator('a[href$="/pair"]').click()]);
     // The page asks Firefox for the address.
-    await until('the address', () => page.$eval('input[name=email]', (input) => input.value !== ''));
+    await until('the address', () => page.$eval('input[name=email]', (input) => input.value !== ''), FIREFOX_WAIT);
     await submitForm(page, 'pair-password', { password: USER.password });
     // Enrollment may have used the current code.
     await submitForm(page, 'pair-code', { code: totpCode(secret, Date.now() + 30_000) });

@@ -3,7 +3,8 @@
 import { expect, jest, test } from '@jest/globals';
 import { startBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { signIn, signUp, submitForm, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, signUp, submitForm, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 
 jest.setTimeout(600_000);
@@ -82,7 +83,7 @@ async function syncInTurn(...devices: readonly TestFirefox[]): Promise<void> {
   for (const [kind, message] of Object.entries({ deleted: '50 logins are restored', changed: '1 login is restored' })) {
     await page.waitForSelector('#history-refresh:enabled', { visible: true });
     await page.locator(`h3[id^=${kind}] + button`).click();
-    await until(message, async () => (await textOf('#status')).includes(message));
+    await until(message, async () => (await textOf('#status')).includes(message), FIREFOX_WAIT);
   }
 
   await syncInTurn(second, offline, first, second, offline);

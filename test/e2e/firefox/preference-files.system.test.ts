@@ -7,7 +7,8 @@ import { externalPreferences } from '../../../app/box/external-accounts/firefox-
 import { autoConfigFiles } from '../../../app/platform/firefox-preferences.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { signIn, signUp, syncs, until } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, signUp, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -41,7 +42,7 @@ const FILE_NAMES = ['user.js', 'autoconfig.js', 'firefox.cfg'];
     for (const name of FILE_NAMES) {
       await page.locator(`a[download="${name}"]`).click();
       const file = join(folder, name);
-      await until(`the download of ${name}`, () => existsSync(file) && readFileSync(file).length > 0);
+      await until(`the download of ${name}`, () => existsSync(file) && readFileSync(file).length > 0, FIREFOX_WAIT);
     }
   }
 
@@ -80,7 +81,7 @@ const FILE_NAMES = ['user.js', 'autoconfig.js', 'firefox.cfg'];
 
   async function signOut(): Promise<void> {
     await firefox.signOut();
-    await until('the reset', async () => (await firefox.preference('services.sync.username')) === '');
+    await until('the reset', async () => (await firefox.preference('services.sync.username')) === '', FIREFOX_WAIT);
   }
 
   describe.each(['local', 'external'] as const)('with %s accounts', (mode) => {

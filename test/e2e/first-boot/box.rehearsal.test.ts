@@ -1,7 +1,7 @@
 /** Deploys `dev` with its box in a virtual machine, where a real kernel, cloud-init and udev run the user data. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { eventually } from '../../support/until.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { usersOf } from '../rehearsals/mysql/helpers.ts';
 import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from '../rehearsals/two-regions/rehearsal.ts';
 import { BOOT, guestOf, NO_PROBLEMS } from './guest.ts';

@@ -21,10 +21,10 @@ import type { TestCluster } from '../../../tools/rigs/cassandra/test-cluster.ts'
 import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/rigs/cassandra/use-cluster.ts';
 import { readUnit } from '../../../tools/rigs/unit-file.ts';
 import { becomesReady, stopProcess } from '../../../tools/service-process.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { settingsOf } from '../../app/cassandra/node/settings.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { eventually } from '../../support/until.ts';
 
 const CASSANDRA_NODE = [process.execPath, '--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts'];
 /** Catches a hang only. */

@@ -12,9 +12,9 @@ import { readNodeState } from '../../../tools/rigs/cassandra/management.ts';
 import type { TestNode } from '../../../tools/rigs/cassandra/plan.ts';
 import type { TestCluster } from '../../../tools/rigs/cassandra/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/rigs/cassandra/use-cluster.ts';
+import { until } from '../../../tools/waiting.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../support/seed.ts';
-import { until } from '../../support/until.ts';
 
 /** Catches a hang only. */
 const TEST_TIMEOUT_MS = 900_000;

@@ -5,7 +5,7 @@
 
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { eventually } from '../../support/until.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { projectWith } from '../rehearsals/two-regions/changed-release.ts';
 import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from '../rehearsals/two-regions/rehearsal.ts';
 import { BOOT, guestOf, NO_PROBLEMS } from './guest.ts';

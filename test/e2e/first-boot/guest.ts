@@ -1,7 +1,7 @@
 /** Inspects the virtual machine of a rehearsal that was started with `--vm`. */
 
 import { expect } from '@jest/globals';
-import { eventually } from '../../support/until.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import type { TestRehearsal } from '../rehearsals/two-regions/rehearsal.ts';
 
 /** Without KVM, a boot takes minutes. */

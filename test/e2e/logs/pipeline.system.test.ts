@@ -9,12 +9,12 @@ import { type OpenSearch, startOpenSearch } from '../../../tools/opensearch/serv
 import { createRandom } from '../../../tools/prove/workload/random.ts';
 import { createTestCa, unpackPrograms } from '../../../tools/rigs/log-agent.ts';
 import { type LogRouterProcess, queueProgress, startLogRouter } from '../../../tools/rigs/log-router.ts';
+import { until } from '../../../tools/waiting.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { OPENSEARCH_START_TIMEOUT_MS } from '../../support/opensearch.ts';
 import { SEED } from '../../support/seed.ts';
 import { startTcpBalancer, type TcpBalancer } from '../../support/tcp-balancer.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 import { type LogMachine, makeLogMachine } from './log-machine.ts';
 
 const QUEUE_BYTES_MAX = 2 ** 24;

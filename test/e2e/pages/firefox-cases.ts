@@ -2,8 +2,8 @@
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
+import { until } from '../../../tools/waiting.ts';
 import { type SimulatedFirefox, simulateFirefox } from '../../support/simulated-firefox.ts';
-import { until } from '../../support/until.ts';
 import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.ts';
 
 export function firefoxCases(on: OpenedPages): void {

@@ -14,10 +14,10 @@ import {
 } from '../../../app/services/webhead/pages/browser/pairing/encryption.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasBrowser, problemsIn, startBareBrowser } from '../../../tools/rigs/browser.ts';
+import { until } from '../../../tools/waiting.ts';
 import { enroll } from '../../support/authenticator.ts';
 import { errnoOf } from '../../support/secured-user.ts';
 import { scanScreenshot, simulatePhone } from '../../support/simulated-phone.ts';
-import { until } from '../../support/until.ts';
 import { findViolations } from './accessibility-cases.ts';
 import { newAddress, PASSWORD } from './opened-pages.ts';
 

@@ -5,8 +5,8 @@
 
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { until } from '../../../tools/waiting.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
-import { until } from '../../support/until.ts';
 import { documentedCommands, usersOf } from './mysql/helpers.ts';
 import type { SyncingUser } from './mysql/user.ts';
 import { addShapeField, projectWith } from './two-regions/changed-release.ts';

@@ -1,8 +1,8 @@
 /** Boots an environment with one serving region, and tests sign-up, Sync, and scaling load generators up and down. */
 
 import { rmSync } from 'node:fs';
-import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { eventually } from '../../../tools/waiting.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { usersOf } from './mysql/helpers.ts';
 import { addShapeField, projectWith } from './two-regions/changed-release.ts';
@@ -11,7 +11,7 @@ import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regi
 import { signUpTestUser } from './two-regions/traffic.ts';
 
 const STEP_MS_MAX = 300_000;
-const POLL_MS = 2000;
+const POLLING = { timeoutMs: STEP_MS_MAX, intervalMs: 2000 };
 const ZONE = 'single.idp.example.org';
 /** Prints the status of the mail sink's response, and of seven requests of which the limit per address allows five. */
 const PROBE = `
@@ -61,11 +61,11 @@ async function scaleGenerators(count: number): Promise<readonly string[]> {
   const query = "AutoScalingGroups[?Tags[?Value=='single generator']].AutoScalingGroupName";
   const group = await aws(`autoscaling describe-auto-scaling-groups --query "${query}"`);
   await aws(`autoscaling set-desired-capacity --auto-scaling-group-name ${group} --desired-capacity ${count}`);
-  return poll(`${count} generators`, async () => {
+  return eventually(async () => {
     const generators = (await rehearsal.status()).machines.filter(({ role }) => role === 'generator');
-    const isSettled = generators.length === count && generators.every(({ pid }) => pid !== undefined);
-    return isSettled ? generators.map(({ instanceId }) => instanceId) : undefined;
-  });
+    expect(generators.map(({ pid }) => pid)).toEqual(Array(count).fill(expect.any(Number)));
+    return generators.map(({ instanceId }) => instanceId);
+  }, POLLING);
 }
 
 /** Runs a module in a transient unit, by Run Command. @returns what it printed. */
@@ -74,7 +74,7 @@ async function runOn(instanceId: string, source: string): Promise<string> {
   const commands = [`echo ${Buffer.from(source).toString('base64')} | base64 --decode | ${node}`];
   const send = `ssm send-command --instance-ids ${instanceId} --document-name AWS-RunShellScript --parameters '${JSON.stringify({ commands })}'`;
   // SSM rejects the command until the instance's agent has registered.
-  const commandId = await poll('the SSM agent', () => aws(`${send} --query Command.CommandId 2>/dev/null || true`));
+  const commandId = await eventually(() => aws(`${send} --query Command.CommandId`), POLLING);
   const invocation = `--instance-id ${instanceId} --command-id ${commandId}`;
   await aws(`ssm wait command-executed ${invocation}`);
   return aws(`ssm get-command-invocation ${invocation} --query StandardOutputContent`);
@@ -82,14 +82,4 @@ async function runOn(instanceId: string, source: string): Promise<string> {
 
 function aws(command: string): Promise<string> {
   return inOperatorShell(rehearsal, `aws --region us-east-1 --output text ${command}`);
-}
-
-async function poll<Value>(what: string, read: () => Promise<Value | undefined>): Promise<Value> {
-  const deadline = Date.now() + STEP_MS_MAX;
-  while (Date.now() < deadline) {
-    const value = await read();
-    if (value) return value;
-    await wait(POLL_MS);
-  }
-  throw new Error(`timed out while waiting for ${what}`);
 }

@@ -6,7 +6,7 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { eventually, until } from '../../support/until.ts';
+import { eventually, until } from '../../../tools/waiting.ts';
 import { type Device, expectSynced, startDevice } from './mysql/devices.ts';
 import { documentedCommands, RETRIES, usersOf } from './mysql/helpers.ts';
 import type { SyncingUser } from './mysql/user.ts';

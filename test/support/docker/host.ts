@@ -8,9 +8,9 @@ import { cpSync, readFileSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Preferences } from '../../../app/platform/firefox-preferences.ts';
+import { until } from '../../../tools/waiting.ts';
 import { createPrivateNetwork } from '../private-network.ts';
 import { tempDir } from '../temp-dir.ts';
-import { until } from '../until.ts';
 
 /** `tools/unpack-docker.sh` fills this folder. */
 export const DOWNLOADS = resolve('.cache/docker');

@@ -2,7 +2,7 @@
 
 import { ProxyAgent, fetch as undiciFetch } from 'undici';
 import { startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
-import { eventually } from '../until.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { codeBlocks, OVERRIDE_FILE } from './guides.ts';
 import { DOMAIN, type DockerHost } from './host.ts';
 

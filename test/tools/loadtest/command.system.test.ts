@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
 import { startBox } from '../../../tools/rigs/box.ts';
+import { until } from '../../../tools/waiting.ts';
 import { tempDir } from '../../support/temp-dir.ts';
-import { until } from '../../support/until.ts';
 import { EXIT_CODES, RUN_MS_MAX, startLoadTest } from './run-command.ts';
 
 const folder = tempDir();

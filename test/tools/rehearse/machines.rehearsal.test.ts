@@ -6,9 +6,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { installMoto } from '../../../tools/moto/moto.ts';
+import { eventually } from '../../../tools/waiting.ts';
 import { RING_NODE } from '../../app/cassandra/node/settings.ts';
 import { IMAGE_TIMEOUT_MS, serviceImage, startSmallSandbox } from './support/sandbox-client.ts';
 import type { SmallSandbox } from './support/small-sandbox.ts';
@@ -24,18 +24,16 @@ let sandbox: SmallSandbox;
 beforeAll(async () => {
   await installMoto();
   sandbox = startSmallSandbox({ image: await serviceImage(), folder });
-  await until(names, ['keeper-1.us-east-1', 'service-1.us-east-1', 'service-2.us-east-1']);
+  await expectEventually(names, ['keeper-1.us-east-1', 'service-1.us-east-1', 'service-2.us-east-1']);
 }, IMAGE_TIMEOUT_MS);
 afterAll(async () => {
   await sandbox.close();
   rmSync(folder, { recursive: true, force: true });
 }, WAIT_TIMEOUT_MS);
 
-/** Polls until the value equals `wanted`. On timeout, the assertion shows the actual value. */
-async function until(read: () => Promise<unknown>, wanted: unknown): Promise<void> {
-  const deadline = Date.now() + WAIT_TIMEOUT_MS - 5000;
-  while (Date.now() < deadline && JSON.stringify(await read()) !== JSON.stringify(wanted)) await sleep(200);
-  expect(await read()).toEqual(wanted);
+function expectEventually(read: () => Promise<unknown>, wanted: unknown): Promise<void> {
+  const options = { timeoutMs: WAIT_TIMEOUT_MS - 5000, intervalMs: 200 };
+  return eventually(async () => expect(await read()).toEqual(wanted), options);
 }
 
 async function names(): Promise<readonly string[]> {
@@ -51,11 +49,11 @@ const mounted = () => sandbox.run(KEEPER, 'findmnt --noheadings --output SOURCE,
 test(
   'an instance runs its user data once and starts all units',
   async () => {
-    await until(() => sandbox.run('service-1.us-east-1', 'systemctl is-system-running'), 'running');
+    await expectEventually(() => sandbox.run('service-1.us-east-1', 'systemctl is-system-running'), 'running');
     await sandbox.stop('service-1.us-east-1');
     expect(await names()).not.toContain('service-1.us-east-1');
     await sandbox.start('service-1.us-east-1');
-    await until(
+    await expectEventually(
       () => sandbox.run('service-1.us-east-1', 'systemctl is-system-running; cat /var/lib/times'),
       'running\nran',
     );
@@ -83,7 +81,7 @@ test(
 test(
   'a running instance formats and mounts an attached volume',
   async () => {
-    await until(mounted, '/dev/nvme1n1 xfs');
+    await expectEventually(mounted, '/dev/nvme1n1 xfs');
     await sandbox.run(KEEPER, 'echo kept > /var/lib/picl-idp/file');
   },
   WAIT_TIMEOUT_MS,
@@ -94,7 +92,7 @@ test(
   async () => {
     const [before] = (await sandbox.running()).filter(({ name }) => name === KEEPER);
     await sandbox.kill(KEEPER);
-    await until(mounted, '/dev/nvme1n1 xfs');
+    await expectEventually(mounted, '/dev/nvme1n1 xfs');
     expect(await sandbox.run(KEEPER, 'cat /var/lib/picl-idp/file')).toBe('kept');
     const [after] = (await sandbox.running()).filter(({ name }) => name === KEEPER);
     expect(after?.instanceId).not.toBe(before?.instanceId);
@@ -108,7 +106,7 @@ test(
     const [address = ''] = (await addressesOf('service-2.us-east-1')) ?? [];
     expect(address).toMatch(/^10\.40\.9\./);
     await sandbox.run('service-2.us-east-1', 'systemctl poweroff');
-    await until(names, [KEEPER, 'service-1.us-east-1', 'service-3.us-east-1']);
+    await expectEventually(names, [KEEPER, 'service-1.us-east-1', 'service-3.us-east-1']);
     expect((await addressesOf('service-3.us-east-1'))?.[0]).toMatch(/^10\.40\.9\./);
   },
   WAIT_TIMEOUT_MS,
@@ -122,7 +120,7 @@ test(
     const [targets] = (response as { TargetGroups: { TargetGroupArn: string }[] }).TargetGroups;
     const target = { targetGroupArn: targets?.TargetGroupArn ?? '', targetId: machine?.instanceId ?? '', port: 8080 };
     await sandbox.setHealth([{ ...target, state: 'unhealthy' }]);
-    await until(names, [KEEPER, 'service-1.us-east-1', 'service-2.us-east-1']);
+    await expectEventually(names, [KEEPER, 'service-1.us-east-1', 'service-2.us-east-1']);
   },
   WAIT_TIMEOUT_MS,
 );
@@ -141,12 +139,12 @@ test(
       const [machine] = (await sandbox.running()).filter(({ name }) => name === KEEPER);
       const parameters = { NetworkInterfaceId, InstanceId: machine?.instanceId, DeviceIndex: 1 };
       await sandbox.call('ec2', 'AttachNetworkInterface', parameters);
-      await until(() => sandbox.run(KEEPER, 'cat /sys/class/net/ens6/address'), MacAddress);
+      await expectEventually(() => sandbox.run(KEEPER, 'cat /sys/class/net/ens6/address'), MacAddress);
     };
     await attach();
     await sandbox.kill(KEEPER);
-    await until(async () => (await describe())?.Status, 'available');
-    await until(async () => (await names()).includes(KEEPER), true);
+    await expectEventually(async () => (await describe())?.Status, 'available');
+    await expectEventually(async () => (await names()).includes(KEEPER), true);
     await attach();
   },
   WAIT_TIMEOUT_MS,
@@ -155,18 +153,18 @@ test(
 test(
   "a Cassandra node's units route its attached interface, and restore the routes after the interface is reconfigured",
   async () => {
-    await until(mounted, '/dev/nvme1n1 xfs');
+    await expectEventually(mounted, '/dev/nvme1n1 xfs');
     const own = { RING_NODE_ADDRESS: '10.40.8.20', RING_NODE_INTERFACE_TAG: `picl-idp:interface=${INTERFACE_TAG}` };
     const settings = Object.entries({ ...RING_NODE, ...own }).map(([name, value]) => `${name}=${value}`);
     await sandbox.run(KEEPER, `printf '%s\\n' ${settings.join(' ')} >/etc/picl-idp/ring-node.env`);
     await sandbox.run(KEEPER, 'systemctl start --no-block picl-idp-ring-identity.service');
-    await until(() => sandbox.run(KEEPER, 'systemctl is-active picl-idp-ring-routes.service'), 'active');
+    await expectEventually(() => sandbox.run(KEEPER, 'systemctl is-active picl-idp-ring-routes.service'), 'active');
     const asCassandra = 'setpriv --reuid cassandra --clear-groups --regid cassandra';
     const readable = '/run/systemd/network/00-picl-idp-cassandra.network /run/picl-idp-ring-identity/route.json';
     expect(await sandbox.run(KEEPER, `${asCassandra} cat ${readable}`)).toMatch(/Unmanaged=yes\n.*"10\.40\.8\.20"/);
 
     expect(await sandbox.run(KEEPER, '/usr/local/sbin/rehearsal-hotplug')).toBe('');
-    await until(
+    await expectEventually(
       () => sandbox.run(KEEPER, "grep -rho 'routes restored' /var/log/picl-idp/ring-routes | uniq"),
       'routes restored',
     );

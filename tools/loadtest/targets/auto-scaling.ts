@@ -6,7 +6,8 @@ import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/
 import { stackName } from '../../../lib/names.ts';
 import { primaryRegion, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { type Instance, retryFor } from './ssm-program.ts';
+import { eventually } from '../../waiting.ts';
+import { type Instance, POLL_INTERVAL_MS } from './ssm-program.ts';
 import type { RunContext } from './target.ts';
 
 const LAUNCH_TIMEOUT_MS = 600_000;
@@ -133,7 +134,7 @@ export async function startGenerators(
       throw new Error(`${instances.length} of ${count} generators are in service: see the group's activity`);
     return instances;
   };
-  return retryFor(requireInService, LAUNCH_TIMEOUT_MS, signal);
+  return eventually(requireInService, { timeoutMs: LAUNCH_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS, signal });
 }
 
 /**

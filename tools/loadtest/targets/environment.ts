@@ -13,12 +13,13 @@ import { INBOX_PORT } from '../../../lib/ports.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import { primaryRegion, servingRegions, syncNodesOf, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
+import { eventually } from '../../waiting.ts';
 import type { FaultName } from '../faults.ts';
 import { formatDuration } from '../options.ts';
 import { mysqlClassOf, readAuroraState } from './aurora.ts';
 import { type GroupInstance, readGroups, refreshGroup, startGenerators } from './auto-scaling.ts';
 import { cpuFromCloudWatch } from './cpu.ts';
-import { RELEASE_DIR, retryFor, runScript, ssmProgram } from './ssm-program.ts';
+import { POLL_INTERVAL_MS, RELEASE_DIR, runScript, ssmProgram } from './ssm-program.ts';
 import {
   type MeasureCpu,
   type RunContext,
@@ -143,7 +144,11 @@ async function openEnvironment(
   const waitForBootScript = `systemctl is-system-running --wait; ls ${RELEASE_DIR}/loadtest.js`;
   await Promise.all(
     generators.map((instance) =>
-      retryFor(() => runScript(instance, waitForBootScript), BOOT_TIMEOUT_MS, context.signal),
+      eventually(() => runScript(instance, waitForBootScript), {
+        timeoutMs: BOOT_TIMEOUT_MS,
+        intervalMs: POLL_INTERVAL_MS,
+        signal: context.signal,
+      }),
     ),
   );
   const generatorUnit = {

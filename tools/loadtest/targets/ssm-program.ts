@@ -5,16 +5,16 @@
 import { randomBytes } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { retry } from '../../../app/platform/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { runCommand } from '../../../cli/aws/run-command.ts';
-import { systemClock } from '../../../cli/project/this-process.ts';
+import { eventually } from '../../waiting.ts';
 import type { Program, RunContext } from './target.ts';
 
 export const RELEASE_DIR = '/opt/picl-idp/release';
 const NODE_COMMAND = '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning';
 /** The output to fetch per poll. In base64, it stays below Run Command's limit of 24,000 characters. */
 const CHUNK_BYTES = 17_000;
-const POLL_INTERVAL_MS = 4000;
+export const POLL_INTERVAL_MS = 4000;
 /** How long to retry a failed poll. The output is stored on the instance, so a failed poll loses nothing. */
 const POLL_RETRY_TIMEOUT_MS = 120_000;
 
@@ -82,9 +82,9 @@ async function followOutput(instance: Instance, name: string, onLine: (line: str
   for (;;) {
     // Read the state before the output. If the program had already exited, the output is then known to be complete.
     const script = `systemctl show --property=SubState --value ${name}; tail -c +${offset + 1} ${out} | head -c ${CHUNK_BYTES} | base64 -w0`;
-    const [state, encoded = ''] = (
-      await retryFor(() => runScript(instance, script), POLL_RETRY_TIMEOUT_MS, signal)
-    ).split('\n');
+    const retries = { timeoutMs: POLL_RETRY_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS, signal };
+    const output = await eventually(() => runScript(instance, script), retries);
+    const [state, encoded = ''] = output.split('\n');
     const chunk = Buffer.from(encoded, 'base64');
     offset += chunk.length;
     const lines = (partialLine + decoder.write(chunk)).split('\n');
@@ -98,20 +98,4 @@ async function followOutput(instance: Instance, name: string, onLine: (line: str
     }
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }
-}
-
-/**
- * Retries `attempt` until it succeeds.
- * @throws the last error once `timeoutMs` has elapsed.
- */
-export async function retryFor<Result>(
-  attempt: () => Promise<Result>,
-  timeoutMs: number,
-  signal: AbortSignal,
-): Promise<Result> {
-  const deadline = Date.now() + timeoutMs;
-  return retry(attempt, {
-    shouldRetry: () => Date.now() <= deadline,
-    pause: () => sleep(POLL_INTERVAL_MS, undefined, { signal }),
-  });
 }

@@ -13,8 +13,8 @@ import { waitWhile } from '../../waiting.ts';
 import { type Services, startServices } from '../services/services.ts';
 import { planRegionServices } from '../services/settings.ts';
 import type { Random } from '../workload/random.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
-import { withRetries } from '../workload/with-retries.ts';
 import { createNodeKiller, type NodeKiller, type NodeKillerOptions } from './node-killer.ts';
 import { type OperatorSession, openOperatorSession } from './operator.ts';
 import { openWithShortTtls, type ShortTtlStore } from './short-ttls.ts';
@@ -115,7 +115,7 @@ export async function openEnvironment({
     });
   const openAndPing = async (region: string, aheadMs: number): Promise<Store> => {
     const regionStore = openRegionStore(region, { aheadMs });
-    await withRetries(() => regionStore.ping());
+    await retryStoreCall(() => regionStore.ping());
     return regionStore;
   };
   const store: ScenarioEnvironment['store'] = (region, { aheadMs = 0 } = {}) => {
@@ -156,7 +156,9 @@ export async function openEnvironment({
     startStore: async (region) => {
       const regionStore = openRegionStore(region);
       // Retry the ping, just as the health check of a starting service is retried.
-      await withRetries(() => regionStore.ping(), { triesMax: MAX_PING_ATTEMPTS }).finally(() => regionStore.close());
+      await retryStoreCall(() => regionStore.ping(), { triesMax: MAX_PING_ATTEMPTS }).finally(() =>
+        regionStore.close(),
+      );
     },
     runRegionCommand: async (verb) => {
       const options = {

@@ -7,7 +7,7 @@ import { REVOCATION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts'
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
-import { withRetries } from '../workload/with-retries.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import type { OperatorSession } from './operator.ts';
 
 /**
@@ -31,7 +31,7 @@ export async function openWithShortTtls(
   }: { readonly region: string; readonly sessionIdleMs: number; readonly longestMs?: number },
 ): Promise<ShortTtlStore> {
   const settings = cluster.settings(region, 'dbwriter');
-  const { client: realClient, confirmations } = await withRetries(() =>
+  const { client: realClient, confirmations } = await retryStoreCall(() =>
     connectCassandra({ settings, now: Date.now, log: pino({ level: 'silent' }) }),
   );
   const client: CassandraClient = {

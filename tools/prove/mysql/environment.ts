@@ -11,8 +11,8 @@ import { ACCOUNTS_HOST } from '../../rigs/cassandra/plan.ts';
 import { SESSION_IDLE_MS, type StoreEnvironment } from '../environment/environment.ts';
 import type { NodeKiller } from '../environment/node-killer.ts';
 import type { Random } from '../workload/random.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { realClock } from '../workload/testbed.ts';
-import { withRetries } from '../workload/with-retries.ts';
 import { type MysqlServices, STORAGE_NODE, startMysqlServices } from './services.ts';
 
 export const ROUND_TRIP_MS = 70;
@@ -52,7 +52,7 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
     });
     stores.set(key, opened);
     // Not `ping`, which fails on a replica, because it also writes.
-    await withRetries(() => opened.nodesOf(SYNC_SERVICE));
+    await retryStoreCall(() => opened.nodesOf(SYNC_SERVICE));
     return opened;
   };
   // The commands of both regions run in the writer's region, here as on two dbwriters.
@@ -95,7 +95,7 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
       await (await services)?.startMissing();
       // `assignments.race` closes the storage node.
       const writer = await store(REGIONS[0]);
-      await withRetries(() => writer.updateNode(SYNC_SERVICE, { node: STORAGE_NODE, closed: false }));
+      await retryStoreCall(() => writer.updateNode(SYNC_SERVICE, { node: STORAGE_NODE, closed: false }));
     },
     close: async () => {
       await (await services?.catch(() => undefined))?.stop();
@@ -109,7 +109,7 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
 /** Delays each error until the writer is back. A workload would otherwise spend all its operations on the outage. */
 function withBackoff(store: Store): Store {
   const backOff = async (error: unknown) => {
-    await withRetries(() => store.ping()).catch(() => undefined);
+    await retryStoreCall(() => store.ping()).catch(() => undefined);
     throw error;
   };
   return new Proxy(store, {

@@ -11,7 +11,7 @@ import type { MysqlEnvironment } from './environment.ts';
 
 /** Callers give up on a region after two probes have timed out. */
 const DETECTION_MS = 8000;
-const SLOW_POLL = { ...realClock, pause: () => realClock.pause(250) };
+const SLOW_POLL = { ...realClock, sleep: () => realClock.sleep(250) };
 
 export const cut: Scenario<MysqlEnvironment> = {
   name: 'cut',
@@ -28,7 +28,7 @@ export const cut: Scenario<MysqlEnvironment> = {
     const findings: Finding[] = [];
     try {
       link.cut();
-      await realClock.pause(DETECTION_MS);
+      await realClock.sleep(DETECTION_MS);
       findings.push(...(await atWriter()), ...(await atReplica()));
       link.heal();
       await pair.catchUp();

@@ -1,6 +1,6 @@
 /** MySQL scenarios `switchover` and `promote`: users sign up in both regions while an operator moves the writer. */
 
-import { waitUntil } from '../../waiting.ts';
+import { until } from '../../waiting.ts';
 import {
   expectZero,
   type Finding,
@@ -19,7 +19,7 @@ type Context = ScenarioContext<MysqlEnvironment>;
 /** Per region and phase. */
 const SIGN_UPS = 200;
 const PAUSE_MS = 50;
-const STALL_TIMEOUT_MS = 120_000;
+const STALL_WAIT = { timeoutMs: 120_000, intervalMs: PAUSE_MS };
 const RESUME_LIMIT_MS = 10_000;
 const LAG_LIMIT_MS = 500;
 
@@ -76,7 +76,7 @@ export const promote: Scenario<MysqlEnvironment> = {
       await served(regions);
       link.heal();
       const isSuperseded = async () => (await (await fetch(`${urlOf(old)}/__heartbeat__`)).text()).includes('behind');
-      await until(`the heartbeat of ${old} to fail`, isSuperseded);
+      await until(`the heartbeat of ${old} to fail`, isSuperseded, STALL_WAIT);
       const before = await countOldAccounts();
       await served([promoted]);
       lateWrites = (await countOldAccounts()) - before;
@@ -141,13 +141,17 @@ async function whileSigningUp(
   const loops = environment.regions.map(async (region) => {
     for (let index = 0; isRunning; index += 1) {
       await signUp(region, `${runName}-${region}-${index}`);
-      await realClock.pause(PAUSE_MS);
+      await realClock.sleep(PAUSE_MS);
     }
   });
   const servedIn = async (name: string) => {
     for (let count = scaled(SIGN_UPS, scale, { atLeast: 8 }); count > 0; count -= 1) {
       const seen = syncUsers.length;
-      await until(`a new user in ${name}`, () => syncUsers.slice(seen).some(({ region }) => region === name));
+      await until(
+        `a new user in ${name}`,
+        () => syncUsers.slice(seen).some(({ region }) => region === name),
+        STALL_WAIT,
+      );
     }
   };
   const injecting = inject(async (regions) => void (await Promise.all(regions.map(servedIn)))).finally(() => {
@@ -165,10 +169,6 @@ async function whileSigningUp(
       expectZero('Sync uids of 2^31 or more', uids.filter((uid) => uid >= 2 ** 31).length),
     ],
   };
-}
-
-function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  return waitUntil(what, condition, { timeoutMs: STALL_TIMEOUT_MS, intervalMs: PAUSE_MS });
 }
 
 function atMost(what: string, ms: number, limitMs: number): Finding {

@@ -10,8 +10,8 @@ import { expectZero, resultFromFindings, type Scenario } from '../scenario.ts';
 import { msUntil } from '../scenarios/lag.ts';
 import { changeAfterBackup, checkAccounts, createAccountSet } from '../scenarios/restore.ts';
 import { regionClient } from '../services/client.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { realClock } from '../workload/testbed.ts';
-import { withRetries } from '../workload/with-retries.ts';
 import type { MysqlEnvironment } from './environment.ts';
 
 const RESTORE = [
@@ -46,13 +46,13 @@ export const restore: Scenario<MysqlEnvironment> = {
     };
     const hasLastChange = async () =>
       (await readJournal()).some((entry) => 'uid' in entry && entry.uid === sets.at(-1)?.verified.uid);
-    await msUntil(hasLastChange, { ...realClock, pause: () => realClock.pause(250) });
+    await msUntil(hasLastChange, { ...realClock, sleep: () => realClock.sleep(250) });
 
     await Promise.all(regions.map(services.kill));
     for (const statement of RESTORE) await pair.query(writer, statement);
     const entries = await readJournal();
     for (const entry of entries)
-      await withRetries(() => replayEntry(entry, { store, accountsHost: ACCOUNTS_HOST, now: Date.now }));
+      await retryStoreCall(() => replayEntry(entry, { store, accountsHost: ACCOUNTS_HOST, now: Date.now }));
     await pair.catchUp();
     await services.startMissing();
 

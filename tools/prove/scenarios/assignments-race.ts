@@ -12,7 +12,7 @@ import type { Store } from '../../../app/storage/open.ts';
 import type { StoreEnvironment } from '../environment/environment.ts';
 import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { createRandom } from '../workload/random.ts';
-import { withRetries } from '../workload/with-retries.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 
 const USERS = 20_000;
 const CONCURRENCY = 24;
@@ -102,12 +102,12 @@ async function replaceStorageNodes(
   { runName, capacity }: { runName: string; capacity: number },
 ): Promise<void> {
   if (store === undefined) throw new RangeError('the scenario needs a store');
-  for (const { node } of await withRetries(() => store.nodesOf(SERVICE)))
-    await withRetries(() => store.updateNode(SERVICE, { node, closed: true }));
+  for (const { node } of await retryStoreCall(() => store.nodesOf(SERVICE)))
+    await retryStoreCall(() => store.updateNode(SERVICE, { node, closed: true }));
   const nodes = Array.from({ length: STORAGE_NODES }, (_, index) =>
     `https://${runName}-${index}.example`.toLowerCase(),
   );
-  for (const node of nodes) await withRetries(() => store.addNode(SERVICE, { node, capacity }));
+  for (const node of nodes) await retryStoreCall(() => store.addNode(SERVICE, { node, capacity }));
 }
 
 /** Returns undefined if no assignment was returned, in which case a real client would retry. */
@@ -143,7 +143,7 @@ async function readFinalAssignments(
     finalAssignments.set(
       email,
       await Promise.all(
-        stores.map(async (store) => (await withRetries(() => store.confirmedUser(user, REQUESTER))).user),
+        stores.map(async (store) => (await retryStoreCall(() => store.confirmedUser(user, REQUESTER))).user),
       ),
     );
     progress(`${finalAssignments.size} of ${emails.length} users read at the end`);

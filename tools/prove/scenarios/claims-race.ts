@@ -7,7 +7,7 @@ import { SESSION_IDLE_MS, type StoreEnvironment } from '../environment/environme
 import type { OperatorSession } from '../environment/operator.ts';
 import { type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { raceForClaims } from '../workload/claims.ts';
-import { withRetries } from '../workload/with-retries.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { checkGuarantees, countOperations, progressFindings, runWhileKillingNodes } from './history-scenario.ts';
 
 const CREATES = 100_000;
@@ -91,7 +91,7 @@ async function runJanitor({ environment, progress }: ScenarioContext): Promise<v
   };
   for (let batch = 1; batch <= batches; batch += 1) {
     progress(`janitor batch ${batch} of ${batches}`);
-    await withRetries(() => store.prune({ ...options, now: Date.now() }));
+    await retryStoreCall(() => store.prune({ ...options, now: Date.now() }));
   }
 }
 

@@ -20,7 +20,7 @@ import {
 import { newPassword } from '../workload/passwords.ts';
 import { createRandom, type Random } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
-import { type Clock, realClock } from '../workload/testbed.ts';
+import { realClock, type TestbedClock } from '../workload/testbed.ts';
 
 const CLOCK_SKEW_MS = 600_000;
 const ROUNDS = 100;
@@ -145,7 +145,7 @@ export const clockSkew: Scenario<StoreEnvironment> = {
       const aheadRegion = random.pick(environment.regions);
       const createWriter = async (region: string, aheadMs: number) => {
         const store = await environment.store(region, { aheadMs });
-        const clock: Clock = { ...realClock, time: () => Date.now() + aheadMs };
+        const clock: TestbedClock = { ...realClock, time: () => Date.now() + aheadMs };
         const recorder = createRecorder(clock, 'skew');
         return {
           store,
@@ -173,7 +173,7 @@ export const clockSkew: Scenario<StoreEnvironment> = {
 };
 
 function waitForReplication(): Promise<void> {
-  return realClock.pause(REPLICATION_WAIT_MS);
+  return realClock.sleep(REPLICATION_WAIT_MS);
 }
 
 async function createSession(

@@ -18,8 +18,8 @@ import { resultFromFindings, type Scenario, type ScenarioContext, scaled } from 
 import { createAccount } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { realClock } from '../workload/testbed.ts';
-import { withRetries } from '../workload/with-retries.ts';
 
 /** The number of lost commits to provoke at full scale. */
 const TARGET_LOST_COMMITS = 20;
@@ -137,13 +137,13 @@ async function signUpDuringPartition(
   );
   // Defer client errors until the partition has healed.
   const clientsSettled = clients.catch(() => undefined);
-  await realClock.pause(BEFORE_PARTITION_MS);
+  await realClock.sleep(BEFORE_PARTITION_MS);
   await cluster.cut(...regions).finally(() => {
     isRunning = false;
   });
-  await Promise.all([clientsSettled, realClock.pause(PARTITION_MS)]);
+  await Promise.all([clientsSettled, realClock.sleep(PARTITION_MS)]);
   await cluster.heal(...regions);
-  await realClock.pause(AFTER_PARTITION_MS);
+  await realClock.sleep(AFTER_PARTITION_MS);
   await cluster.waitUntilAllUp();
   return (await clients).flat();
 }
@@ -177,7 +177,7 @@ async function countDuplicateClaims(
       ({ outcome } = await signUp(region, email));
     // A rejection alone proves nothing: an earlier attempt in this loop may have timed out but still taken the email
     // address. Check that the original account still owns the address.
-    const account = await withRetries(() => store.sealedAccountByEmail(email, { clientAddress: email }));
+    const account = await retryStoreCall(() => store.sealedAccountByEmail(email, { clientAddress: email }));
     if (outcome !== 'refused' || account?.uid !== uid) duplicates += 1;
   });
   return duplicates;

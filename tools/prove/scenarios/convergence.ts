@@ -124,6 +124,6 @@ async function waitForRows(
     });
     if (stillMissing.length === 0 || ms() > timeoutMs) return { ms: ms(), missing: stillMissing.length };
     pending = stillMissing;
-    await realClock.pause(POLL_MS);
+    await realClock.sleep(POLL_MS);
   }
 }

@@ -33,7 +33,7 @@ export const cut: Scenario = {
     const { regions, witness } = environment;
     const [, secondRegion] = regions;
     const load = await startLoad(await environment.services(), { regions, name: runName });
-    await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
+    await realClock.sleep(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
     const warmUpSummary = summarizeLoad(load, { from: 0, to: realClock.now() });
 
     const withoutWitness = await runPartition(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
@@ -41,7 +41,7 @@ export const cut: Scenario = {
     await witness.join();
     const prepared = await prepareCases(context, [{ name: 'itself fenced', region: secondRegion }]);
     const withWitness = await runPartition(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
-    await realClock.pause(FENCE_PROPAGATION_MS);
+    await realClock.sleep(FENCE_PROPAGATION_MS);
     const fencedRegionCells = await testCaseInRegions(context, prepared, 'itself fenced');
     await environment.runRegionCommand('unfence');
     await load.stop();
@@ -89,7 +89,7 @@ async function runPartition(
   await environment.runRegionCommand('fence');
   cells.push(...(await testCaseInRegions(context, prepared, fenced)));
   const healAt = from + 1000 * scaled(PARTITION_SECONDS, scale, { atLeast: 1 });
-  await realClock.pause(Math.max(0, healAt - realClock.now()));
+  await realClock.sleep(Math.max(0, healAt - realClock.now()));
   const faultInterval = { from, to: realClock.now() };
   await cluster.heal(firstRegion, secondRegion);
   const convergence = await waitForConvergence(context, { load, cells, prepared, faultInterval });

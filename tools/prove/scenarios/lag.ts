@@ -3,8 +3,8 @@
 import type { StoreEnvironment } from '../environment/environment.ts';
 import { newSession } from '../workload/operations.ts';
 import type { Random } from '../workload/random.ts';
-import { type Clock, realClock } from '../workload/testbed.ts';
-import { withRetries } from '../workload/with-retries.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
+import { realClock, type TestbedClock } from '../workload/testbed.ts';
 
 /** A write that is not readable after this time counts as lost. */
 const LAG_TIMEOUT_MS = 60_000;
@@ -18,7 +18,7 @@ export async function measureSessionLag(
   const store = await environment.store(from);
   const owner = { uid: random.hex(16), normalizedEmail: 'lag@example.org', generation: 1 };
   const session = newSession(owner, { clock: realClock, random });
-  await withRetries(() => store.createSession(session, { normalizedEmail: owner.normalizedEmail, events: [] }));
+  await retryStoreCall(() => store.createSession(session, { normalizedEmail: owner.normalizedEmail, events: [] }));
   return msUntil(() => environment.hasSession(to, session.storedId), realClock);
 }
 
@@ -26,13 +26,13 @@ export async function measureSessionLag(
  * Polls until the condition is true, and returns the ms until the successful poll began.
  * @throws Error on timeout.
  */
-export async function msUntil(condition: () => Promise<boolean>, { now, pause }: Clock): Promise<number> {
+export async function msUntil(condition: () => Promise<boolean>, { now, sleep }: TestbedClock): Promise<number> {
   const startedAt = now();
   for (;;) {
     const polledAt = now();
     if (await condition()) return polledAt - startedAt;
     if (polledAt - startedAt > LAG_TIMEOUT_MS)
       throw new Error(`a write was not read in another region after ${LAG_TIMEOUT_MS} ms`);
-    await pause(POLL_EVERY_MS);
+    await sleep(POLL_EVERY_MS);
   }
 }

@@ -114,7 +114,7 @@ export async function testCaseInRegion(
     let attempts = 1;
     let isSlow = result.outcome === 'unreachable';
     for (; attempts < MAX_ATTEMPTS && isFailure(result.outcome) && wanted !== 'unavailable'; attempts += 1) {
-      if (attempts >= SLOW_AFTER_ATTEMPTS) await realClock.pause(BACKOFF_MS);
+      if (attempts >= SLOW_AFTER_ATTEMPTS) await realClock.sleep(BACKOFF_MS);
       result = await send();
       isSlow ||= attempts >= SLOW_AFTER_ATTEMPTS || result.outcome === 'unreachable';
     }

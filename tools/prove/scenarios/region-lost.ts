@@ -39,7 +39,7 @@ export const regionLost: Scenario = {
       caseNames.map((name) => ({ name, region: survivor })),
     );
     const load = await startLoad(services, { regions, name: runName, failoverRegion: () => survivor });
-    await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
+    await realClock.sleep(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
 
     const lostNodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === lostRegion);
     const lostAt = realClock.now();

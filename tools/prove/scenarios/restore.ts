@@ -153,7 +153,7 @@ function startAttacker(accountSets: readonly AccountSet[]) {
     while (isRunning)
       for (const attempt of attempts) {
         tries.push((await observeRequest(attempt)).outcome === 'served');
-        await realClock.pause(ATTACK_INTERVAL_MS);
+        await realClock.sleep(ATTACK_INTERVAL_MS);
       }
   });
   const stop = () => {

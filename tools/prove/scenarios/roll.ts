@@ -15,7 +15,7 @@ export const roll: Scenario = {
   run: async ({ environment, runName, scale, progress }) => {
     const { cluster, regions } = environment;
     const load = await startLoad(await environment.services(), { regions, name: runName });
-    await realClock.pause(scaled(WARMUP_MS, scale, { atLeast: 1000 }));
+    await realClock.sleep(scaled(WARMUP_MS, scale, { atLeast: 1000 }));
     const from = realClock.now();
     // A scaled-down run restarts fewer nodes, but at least one per region.
     const nodes = regions.flatMap((region) => {

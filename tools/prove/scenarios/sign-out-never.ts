@@ -223,7 +223,7 @@ async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
     // `Number.MIN_VALUE` keeps the result above 0, because 0 means that no request succeeded.
     if (outcome === 'served') last = Math.max(Number.MIN_VALUE, sentAt - from);
     if (sentAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
-    await realClock.pause(POLL_MS);
+    await realClock.sleep(POLL_MS);
   }
 }
 
@@ -236,7 +236,7 @@ function sampleLag({ environment, seed }: ScenarioContext<StoreEnvironment>): { 
     for (let round = 0; !stopped; round += 1) {
       const [from, to] = round % 2 === 0 ? environment.regions : [...environment.regions].reverse();
       lags.push(await measureSessionLag(environment, { from: from ?? '', to: to ?? '', random }));
-      await realClock.pause(LAG_SAMPLE_INTERVAL_MS);
+      await realClock.sleep(LAG_SAMPLE_INTERVAL_MS);
     }
   })();
   sampling.catch(() => undefined);

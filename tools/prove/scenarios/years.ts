@@ -42,9 +42,9 @@ import { readFinalState } from '../workload/final-state.ts';
 import { consumeToken, isSessionUsable, issueToken, isTokenUsable } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder, type Recorder } from '../workload/recorder.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
 import { createUserResources, readUserResources } from '../workload/user-resources.ts';
-import { withRetries } from '../workload/with-retries.ts';
 import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const YEARS = 10;
@@ -110,7 +110,7 @@ export const years: Scenario = {
           ...context,
           progress: (text) => context.progress(`year ${year}: ${text}`),
         });
-        await realClock.pause(Math.max(0, startedAt + year * YEAR_MS - Date.now()));
+        await realClock.sleep(Math.max(0, startedAt + year * YEAR_MS - Date.now()));
         resurrectedSessions += await countValidSessions(simulation.revokedUsers, testbed);
       }
       for (const { client, store } of regions.slice(0, 1))
@@ -162,7 +162,7 @@ async function simulateYear(
   });
   revokedUsers.push(...(await runPlannedActions(members)));
   // Let `gc_grace_seconds` pass and then compact, so that tombstones are purged before the offline node returns.
-  await realClock.pause(1000 * GRACE_SECONDS);
+  await realClock.sleep(1000 * GRACE_SECONDS);
   for (const keyspace of ['picl', 'picl_claims']) await Promise.all(onlineNodes.map((node) => compact(node, keyspace)));
   await Promise.all([bringOnline(offlineNode), ...onlineNodes.map(enableHints)]);
   await cluster.waitUntilAllUp();
@@ -213,7 +213,7 @@ async function runFullJanitorScan(
     remainingRows > 0;
     remainingRows -= JANITOR_BATCH_ROWS
   )
-    await withRetries(() => runBatch(janitorOptions()));
+    await retryStoreCall(() => runBatch(janitorOptions()));
 }
 
 /**
@@ -231,7 +231,7 @@ function startBackgroundActivity(
         if (behavior === 'comes often' && user.region.name === name)
           await catchUnavailable(store.touchSession(session, { lastAccessAt: Date.now(), userAgent: null }));
       await catchUnavailable(store.prune(janitorOptions()));
-      await realClock.pause(ROUND_MS);
+      await realClock.sleep(ROUND_MS);
     }
   };
   const loop = runLoop();
@@ -246,7 +246,7 @@ async function countValidSessions(members: readonly CohortUser[], testbed: Testb
   let usable = 0;
   for (const region of testbed.regions)
     await forEachConcurrent(members, { atOnce: CONCURRENCY }, async ({ user, session }) => {
-      if (await withRetries(() => isSessionUsable({ ...user, region }, session))) usable += 1;
+      if (await retryStoreCall(() => isSessionUsable({ ...user, region }, session))) usable += 1;
     });
   return usable;
 }
@@ -330,7 +330,7 @@ async function checkResources({ stores, storageUids, tokens, revokedUsers }: Sim
       )
         errorCounts.devices += 1;
       const reader = { ...user, region: { ...user.region, store } };
-      if (await withRetries(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? '')))
+      if (await retryStoreCall(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? '')))
         errorCounts.tokens += 1;
     });
   return [

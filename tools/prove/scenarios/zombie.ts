@@ -42,8 +42,8 @@ import {
 } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
+import { retryStoreCall } from '../workload/retry-store-call.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
-import { withRetries } from '../workload/with-retries.ts';
 import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const ACCOUNTS = 500;
@@ -92,7 +92,7 @@ export const zombie: Scenario = {
       purgedEarly = await users.purgeDeleted();
       await Promise.all(freshNodes.map(disableHints));
       // Wait for twice the grace period plus the longest TTL, so that compaction can purge every tombstone.
-      await realClock.pause(2000 * GRACE_SECONDS + LONGEST_TTL_MS);
+      await realClock.sleep(2000 * GRACE_SECONDS + LONGEST_TTL_MS);
       for (const keyspace of [...KEYSPACES, CONTROL_KEYSPACE]) {
         progress(`purging tombstones in ${keyspace}`);
         await Promise.all(freshNodes.map((node) => compact(node, keyspace)));
@@ -183,7 +183,7 @@ function createPopulation(testbed: Testbed, { accounts, name, shortTtlStore }: P
           await purgeDeletedAccount(client, { normalizedEmail, now });
           return client.read(STATEMENTS.readWholeAccount, { normalized_email: normalizedEmail }, { confirmed: 'all' });
         };
-        const rows = await withRetries(purgeAndRead, { pause: testbed.clock.pause });
+        const rows = await retryStoreCall(purgeAndRead, { pause: testbed.clock.sleep });
         remaining += rows.length;
       });
       return remaining;

@@ -60,7 +60,7 @@ export async function beginPasswordChange(
     timeoutMs: REQUEST_TIMEOUT_MS,
     retriesMax: 0,
     retryAfterMsMax: 0,
-    pause: realClock.pause,
+    pause: realClock.sleep,
     language: undefined,
   });
   await transport.send({ method: 'POST', path: '/v1/password/change/start', body: { email, oldAuthPW: authPW } });
@@ -108,7 +108,7 @@ export async function retryRequest<Value>(
         return retryRequest(ifAlreadyApplied.fallback);
       const isTransient = error instanceof NetworkError || errno === ERRNO_UNAVAILABLE;
       if (!isTransient || realClock.now() > deadline) throw error;
-      await realClock.pause(250);
+      await realClock.sleep(250);
     }
   }
 }

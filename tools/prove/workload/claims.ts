@@ -64,7 +64,7 @@ async function race(
   { email, kind }: { email: string; kind: (typeof RACE_KINDS)[number] },
 ): Promise<void> {
   const { clock, random } = user.testbed;
-  await clock.pause(random.below(START_SPREAD_MS));
+  await clock.sleep(random.below(START_SPREAD_MS));
   if (kind === 'free') {
     await createAccount(user, { email, replacesUid: undefined });
     return;

@@ -11,8 +11,8 @@ import type {
 } from '../history/history.ts';
 import { isSessionUsable, isTokenUsable, type UnrecordedUser } from './operations.ts';
 import { canLogIn, toObservedAccount } from './passwords.ts';
+import { retryStoreCall } from './retry-store-call.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
-import { withRetries } from './with-retries.ts';
 
 /** Poll interval for rows on which the regions disagree. */
 const POLL_MS = 500;
@@ -39,14 +39,14 @@ export async function readConvergedState(
   testbed: Testbed,
   { operations, timeoutMs, ...options }: FinalStateOptions & { readonly timeoutMs: number },
 ): Promise<{ final: FinalState; differedAtFirst: number; convergedMs: number }> {
-  const { now, pause } = testbed.clock;
+  const { now, sleep } = testbed.clock;
   const subjects = listSubjects(operations);
   let final = await readSubjects(testbed, { subjects, ...options });
   const startedAt = now();
   let divergent = subjects.filter(differsIn(final));
   const differedAtFirst = divergent.length;
   while (divergent.length > 0 && now() - startedAt < timeoutMs) {
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
     final = merge(final, await readSubjects(testbed, { subjects: divergent, ...options }));
     divergent = divergent.filter(differsIn(final));
   }
@@ -73,7 +73,7 @@ async function readSubjects(
       if ('email' in subject) accounts.push(await readFinalAccount(region, subject.email));
       else tokens.push(await readFinalToken({ region, testbed }, subject.creation));
     };
-    await withRetries(read, { pause: testbed.clock.pause });
+    await retryStoreCall(read, { pause: testbed.clock.sleep });
     onProgress?.(accounts.length + tokens.length, reads.length);
   });
   return { at: testbed.clock.now(), accounts, tokens };

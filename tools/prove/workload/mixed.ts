@@ -82,7 +82,7 @@ export async function runMixedWorkload(
       for (let actions = 0; actions < ACTIONS_PER_CLIENT && shouldContinue(recorder.operations.length); actions += 1) {
         const region = testbed.random.pick(testbed.regions);
         await runRandomAction({ region, recorder, testbed, requester }, accountState);
-        await testbed.clock.pause(testbed.random.below(2 * MEAN_PAUSE_MS));
+        await testbed.clock.sleep(testbed.random.below(2 * MEAN_PAUSE_MS));
       }
     };
     await Promise.all(Array.from({ length: CLIENTS_PER_ACCOUNT }, (_, clientIndex) => runClient(clientIndex)));

@@ -4,7 +4,7 @@
 
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Operation, Outcome } from '../history/history.ts';
-import type { Clock } from './testbed.ts';
+import type { TestbedClock } from './testbed.ts';
 
 /** The fields of an operation that are known before it runs. */
 type Invocation<Op extends Operation> = Op extends Operation
@@ -23,7 +23,7 @@ export interface Recorder {
   ): Promise<Outcome>;
 }
 
-export function createRecorder({ now }: Pick<Clock, 'now'>, name: string): Recorder {
+export function createRecorder({ now }: Pick<TestbedClock, 'now'>, name: string): Recorder {
   const operations: Operation[] = [];
   let sequence = 0;
   return {

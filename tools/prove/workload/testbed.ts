@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import type { Clock } from '../../../app/platform/waiting.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { Random } from './random.ts';
 
@@ -29,22 +30,21 @@ export interface TestbedRegion {
   readonly store: TestbedStore;
 }
 
-export interface Clock {
-  /** Monotonic ms, shared by all processes on the host. Used to order operations. */
-  now(): number;
+/** `now` is monotonic and shared by all processes on the host, so it orders operations. */
+export interface TestbedClock extends Clock {
   /** Epoch ms, for stored records. */
   time(): number;
-  pause(ms: number): Promise<void>;
+  readonly sleep: (milliseconds: number) => Promise<void>;
 }
 
 export interface Testbed {
   readonly regions: readonly TestbedRegion[];
-  readonly clock: Clock;
+  readonly clock: TestbedClock;
   readonly random: Random;
 }
 
-export const realClock: Clock = {
+export const realClock: TestbedClock = {
   now: () => Number(process.hrtime.bigint()) / 1e6,
   time: Date.now,
-  pause: (ms) => wait(ms),
+  sleep: (ms) => wait(ms),
 };

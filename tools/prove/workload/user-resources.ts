@@ -6,7 +6,7 @@
 import { SYNC_SERVICE as service } from '../../../app/domain/assignments/services.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import type { CohortUser } from './cohort.ts';
-import { withRetries } from './with-retries.ts';
+import { retryStoreCall } from './retry-store-call.ts';
 
 const STORAGE_NODE_URL = 'https://years.example';
 
@@ -25,16 +25,16 @@ export async function createUserResources(
     type: 'desktop',
     createdAt: Date.now(),
   };
-  await withRetries(() => store.registerDevice(device));
+  await retryStoreCall(() => store.registerDevice(device));
   const claims = { generation: BigInt(generation), keysChangedAt: BigInt(generation), clientState: 'aa' };
-  await withRetries(() => store.addNode(service, { node: STORAGE_NODE_URL, capacity: 1 }));
-  await withRetries(() =>
+  await retryStoreCall(() => store.addNode(service, { node: STORAGE_NODE_URL, capacity: 1 }));
+  await retryStoreCall(() =>
     store.assignUser({ service, email: uid }, { seen: undefined, claims, node: STORAGE_NODE_URL }),
   );
   return (await readUserResources({ uid, normalizedEmail: '' }, store)).storageUid;
 }
 
 export async function readUserResources(account: Pick<CohortUser['account'], 'uid' | 'normalizedEmail'>, store: Store) {
-  const { user } = await withRetries(() => store.findUser({ service, email: account.uid }));
-  return { storageUid: user?.uid, devices: (await withRetries(() => store.devicesOf(account))).length };
+  const { user } = await retryStoreCall(() => store.findUser({ service, email: account.uid }));
+  return { storageUid: user?.uid, devices: (await retryStoreCall(() => store.devicesOf(account))).length };
 }

@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitWhile } from '../../waiting.ts';
+import { until } from '../../waiting.ts';
 import type { EmulatedAccount, InstanceManager, LoadBalancers, Network } from '../types.ts';
 import { isNeededWithVm, isVmImage } from '../vm/virtual-instance.ts';
 import { backUp } from './back-up.ts';
@@ -20,9 +20,8 @@ import { createVolumes } from './volumes.ts';
 
 /** The pause between reconciliations. Listing a region's instances costs moto about 20 ms of CPU time. */
 const RECONCILE_INTERVAL_MS = 500;
-const WAIT_POLL_INTERVAL_MS = 50;
 /** How long to wait for an instance to start or stop. It covers the longest stop timeout, which is Cassandra's. */
-const WAIT_TIMEOUT_MS = 120_000;
+const STEP_WAIT = { timeoutMs: 120_000, intervalMs: 50 };
 /** Systemd uses about seven inotify instances per container, so the default of 128 is too low for twenty containers. */
 const INOTIFY_INSTANCES_MIN = 1024;
 const INOTIFY_FILE = '/proc/sys/fs/inotify/max_user_instances';
@@ -93,12 +92,12 @@ export async function startInstanceManager(
       const member = memberByName(name);
       member.isHeld = true;
       await callEc2('StopInstances', name);
-      await waitUntil(() => member.isDown && member.pendingStep === undefined, `${name} did not shut down`);
+      await until(`${name} to shut down`, () => member.isDown && member.pendingStep === undefined, STEP_WAIT);
     },
     start: async (name) => {
       const member = memberByName(name);
       await callEc2('StartInstances', name);
-      await waitUntil(() => !member.isDown && member.pendingStep === undefined, `${name} did not start`);
+      await until(`${name} to start`, () => !member.isDown && member.pendingStep === undefined, STEP_WAIT);
       member.isHeld = false;
     },
     backUp: () => backUp(fleet, { moto: emulator.moto, volumes }),
@@ -125,11 +124,4 @@ async function reconcileLoop(reconcile: () => Promise<void>, signal: AbortSignal
     });
     await sleep(RECONCILE_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
-}
-
-async function waitUntil(isDone: () => boolean, message: string): Promise<void> {
-  const problem = `${message} within ${WAIT_TIMEOUT_MS / 1000} s`;
-  await waitWhile({ timeoutMs: WAIT_TIMEOUT_MS, intervalMs: WAIT_POLL_INTERVAL_MS }, () =>
-    isDone() ? undefined : problem,
-  );
 }

@@ -1,7 +1,7 @@
 /** Changes the schema of a test cluster, using the operator role. */
 
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
-import { systemClock } from '../../../cli/project/this-process.ts';
 import { openNodeSession } from './node-session.ts';
 import type { TestClusterDescription } from './plan.ts';
 

@@ -12,10 +12,11 @@ import {
 } from '../../../app/cassandra/admin/initialize-cluster.ts';
 import type { Admission } from '../../../app/cassandra/node/configuration/admit.ts';
 import { JOIN_MODES } from '../../../app/cassandra/node/configuration/joining.ts';
+import { systemClock } from '../../../app/platform/waiting.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import { readAllLogins } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
-import { processLabel, systemClock } from '../../../cli/project/this-process.ts';
+import { processLabel } from '../../../cli/project/this-process.ts';
 import { type ClusterNetwork, createNetwork } from './network.ts';
 import { createNodeProcesses, type NodeProcesses, type NodeStatus } from './node-processes.ts';
 import { ACCOUNTS_HOST, allRegions, planRegions, type TestClusterDescription, type TestNode } from './plan.ts';

@@ -8,7 +8,7 @@ import { AttachError } from '../../../host/boot/attach-error.ts';
 import { readInstanceIdentity, readSubnetOf } from '../../../host/boot/metadata.ts';
 import type { Environment } from '../../../platform/config.ts';
 import type { Log } from '../../../platform/log.ts';
-import { pollUntil } from '../../../platform/wait-for-condition.ts';
+import { poll, systemClock } from '../../../platform/waiting.ts';
 import type { CassandraNodeConfig } from '../config.ts';
 import { attachInterface } from './interface.ts';
 import { excludeFromNetworkd, writeNodeRoute } from './node-route.ts';
@@ -41,7 +41,12 @@ export async function setUpNetworkInterface(
   const instance = await readInstanceIdentity(environment);
   log.info({ ...instance, ringNode: config.RING_NODE_NAME }, 'machine known');
 
-  const pollOptions = { endsAt: now() + ATTACH_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS, now };
+  const pollOptions = {
+    startedAt: now(),
+    timeoutMs: ATTACH_TIMEOUT_MS,
+    intervalMs: POLL_INTERVAL_MS,
+    clock: { ...systemClock, now },
+  };
   // Data centers are named after their regions.
   const ec2 = new EC2Client({ region: config.RING_NODE_DATA_CENTRE, maxAttempts: ATTEMPTS_MAX });
   const attaching = attachInterface({ ec2, log }, { tag, address, ...instance }, pollOptions);
@@ -49,7 +54,7 @@ export async function setUpNetworkInterface(
   log.info({ interfaceId, address }, 'network interface attached');
   await excludeFromNetworkd(macAddress);
 
-  const subnet = await pollUntil(pollOptions, () => readSubnetOf(environment, macAddress));
+  const subnet = await poll(pollOptions, () => readSubnetOf(environment, macAddress));
   if (subnet === undefined) {
     throw new AttachError(
       'METADATA_UNAVAILABLE',

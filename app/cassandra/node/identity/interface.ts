@@ -8,7 +8,7 @@ import {
 import { AttachError } from '../../../host/boot/attach-error.ts';
 import type { Attachable, AttachableKind } from '../../../host/boot/attachable.ts';
 import { type AttachTarget, attachWhenFree, callEc2, type Ec2Deps, tagFilter } from '../../../host/boot/ec2.ts';
-import type { DeadlineOptions } from '../../../platform/wait-for-condition.ts';
+import type { PollOptions } from '../../../platform/waiting.ts';
 
 const INTERFACE: AttachableKind = {
   name: 'network interface',
@@ -36,7 +36,7 @@ interface NodeInterface extends Attachable {
 export async function attachInterface(
   deps: Ec2Deps,
   target: AttachTarget & { readonly address: string },
-  pollOptions: DeadlineOptions,
+  pollOptions: PollOptions,
 ): Promise<NodeInterface> {
   const { ec2 } = deps;
   const describe = async () => {

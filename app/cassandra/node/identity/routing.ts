@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { AttachError } from '../../../host/boot/attach-error.ts';
 import { command } from '../../../host/boot/command.ts';
-import { type DeadlineOptions, pollUntil } from '../../../platform/wait-for-condition.ts';
+import { type PollOptions, poll } from '../../../platform/waiting.ts';
 import type { NodeRoute } from './node-route.ts';
 
 /** A dedicated routing table. Its rules take priority over the main table's rule at 32,766. */
@@ -60,8 +60,8 @@ export function addressInSubnet(address: string, subnet: string): AddressConfig 
  * @returns the interface name, for example ens6.
  * @throws AttachError LINK_MISSING.
  */
-export async function waitForLink(macAddress: string, pollOptions: DeadlineOptions): Promise<string> {
-  const link = await pollUntil(pollOptions, () => findLink(macAddress));
+export async function waitForLink(macAddress: string, pollOptions: PollOptions): Promise<string> {
+  const link = await poll(pollOptions, () => findLink(macAddress));
   if (link === undefined) throw new AttachError('LINK_MISSING', `no interface with ${macAddress} appeared in time`);
   return link;
 }

@@ -12,7 +12,7 @@ import type { Log } from '../../../platform/log.ts';
 import { limitedLog } from '../../../platform/log-limit.ts';
 import { createRateLimit } from '../../../platform/rate-limit.ts';
 import { writeSecretFile } from '../../../platform/secret-file.ts';
-import { retry } from '../../../platform/wait-for-condition.ts';
+import { retry } from '../../../platform/waiting.ts';
 
 const FETCH_TIMEOUT_MS = 5000;
 /** Bounds how long a withdrawn key is accepted, unless the server is unreachable. */

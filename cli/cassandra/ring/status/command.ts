@@ -2,7 +2,7 @@
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
 import { explain } from '../../../../app/platform/explain.ts';
-import { systemClock } from '../../../project/this-process.ts';
+import { systemClock } from '../../../../app/platform/waiting.ts';
 import { openTarget } from '../../cluster/open-target.ts';
 import type { Backup, Backups, ClusterTarget } from '../../cluster/target.ts';
 import { findStaleJournals } from '../restore/journals.ts';

@@ -7,13 +7,13 @@ import { request as httpRequest } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
 import { callAdmin, printedAdminUrl, revealToken, signInAsAdmin } from '../../../support/admin.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { fixedPorts } from '../../../support/ports.ts';
 import { requestStorageToken, uploadTab } from '../../../support/sync-requests.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 jest.setTimeout(120_000);
 

@@ -20,6 +20,7 @@ import { fillCollection } from '../../../../tools/bench/storage/fill-records.ts'
 import { runStart, startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { descendantProcesses, signalProcess } from '../../../../tools/rigs/processes.ts';
 import { stopProcess } from '../../../../tools/service-process.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { fileOf, releasesWith, unpack, usersOf } from '../../../releases/released.ts';
 import { findAccount } from '../../../releases/users.ts';
 import { revealToken, signInAsAdmin } from '../../../support/admin.ts';
@@ -27,7 +28,6 @@ import { damageOneAccount } from '../../../support/cli/backups.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 jest.setTimeout(180_000);
 

@@ -18,12 +18,12 @@ import { type BackupFolderOptions, openBackupFolder } from '../../../../app/box/
 import { createScheduler, type StartingScheduler } from '../../../../app/box/backups/scheduler.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { fileOf, unpack } from '../../../releases/released.ts';
 import { ANAS, command, damageOneAccount, fillRecords, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, makeUnrelatedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 jest.setTimeout(120_000);
 

@@ -9,7 +9,7 @@ import { request as requestHttps } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { eventually } from '../../../support/until.ts';
+import { eventually } from '../../../../tools/waiting.ts';
 
 // The host names resolve to loopback, and a local CA serves ACME. Only the CA and the log level differ from the shipped
 // configuration.

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 
 export interface ServiceRun {
   readonly pid: number;

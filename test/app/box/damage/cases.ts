@@ -9,6 +9,7 @@ import { basename, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
 import { findAccess } from '../../../releases/users.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
 import {
@@ -18,7 +19,6 @@ import {
   type StorageToken,
   uploadTab,
 } from '../../../support/sync-requests.ts';
-import { eventually, until } from '../../../support/until.ts';
 import { DATABASE_DAMAGES, replaceByCopy } from './database-damages.ts';
 import { prepareServer, type Run, type Server } from './server.ts';
 

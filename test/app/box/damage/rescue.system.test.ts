@@ -7,13 +7,13 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
 import { fileOf, unpack } from '../../../releases/released.ts';
 import { findAccess } from '../../../releases/users.ts';
 import { revealToken, signInAsAdmin } from '../../../support/admin.ts';
 import { fixedPorts } from '../../../support/ports.ts';
 import { downloadTab, keyIdAt, requestStorageToken, uploadTab } from '../../../support/sync-requests.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { eventually, until } from '../../../support/until.ts';
 
 jest.setTimeout(300_000);
 

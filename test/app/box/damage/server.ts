@@ -9,8 +9,8 @@ import { terminateProcess } from '../../../../app/platform/child.ts';
 import { buildRelease } from '../../../../cli/release/build.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { descendantProcesses } from '../../../../tools/rigs/processes.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 const USER = 61_235;
 const AS_USER = ['setpriv', `--reuid=${USER}`, `--regid=${USER}`, '--clear-groups'];

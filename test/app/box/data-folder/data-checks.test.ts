@@ -12,8 +12,8 @@ import { toStartFailure } from '../../../../app/box/start-errors.ts';
 import { encryptSecrets } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../../../app/services/dbwriter/keyring.ts';
 import { explainWriteError } from '../../../../app/storage/sqlite-errors.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 const KEYRING = 'secrets/sealing-keyring.json';
 const SIGNING = 'secrets/token-signing.json';

@@ -6,8 +6,8 @@ import { pino } from 'pino';
 import { startPeriodicJob } from '../../../../app/box/processes/periodic-job.ts';
 import { startChild } from '../../../../app/platform/child.ts';
 import { signalProcess } from '../../../../tools/rigs/processes.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
-import { until } from '../../../support/until.ts';
 
 const SPAWN_TIMEOUT_MS = 60_000;
 

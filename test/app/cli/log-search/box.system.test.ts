@@ -5,8 +5,8 @@ import { createAccountsClient } from '../../../../app/client/client.ts';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../../../app/platform/log-fields.ts';
 import { waitForEmails } from '../../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { until } from '../../../support/until.ts';
 
 const START_TIMEOUT_MS = 180_000;
 const EMAIL = 'ada@restmail.test';

@@ -6,9 +6,9 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { logsCommand } from '../../../../app/cli/log-search/command.ts';
 import type { Line } from '../../../../app/cli/log-search/line.ts';
 import { openLineFiles } from '../../../../app/cli/log-search/line-files.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { piclIdp, runInProcess } from '../../../support/cli/picl-idp.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 import { COUNTS, QUERIES, sampleLines, wordsOf } from './sample-lines.ts';
 
 const ALL = { values: {}, levelMin: 0, since: 0 };

@@ -7,9 +7,9 @@ import { toLogDocument } from '../../../../app/services/log-router/documents.ts'
 import { createSearchClient, type SearchClient } from '../../../../app/services/log-router/search/client.ts';
 import { environmentLogsCommand } from '../../../../cli/logs/command.ts';
 import { VIEWS } from '../../../../cli/logs/views.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { runInProcess } from '../../../support/cli/picl-idp.ts';
 import { OPENSEARCH_START_TIMEOUT_MS, useOpenSearch } from '../../../support/opensearch.ts';
-import { until } from '../../../support/until.ts';
 import { COUNTS, QUERIES, sampleLines, wordsOf } from './sample-lines.ts';
 
 /** A unique instance id, because other test files share the server. */

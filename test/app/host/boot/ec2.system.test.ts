@@ -11,8 +11,9 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Tag } from '../../../../app/host/boot/attachable.ts';
 import { associateAddress, attachVolume } from '../../../../app/host/boot/ec2.ts';
+import { systemClock } from '../../../../app/platform/waiting.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../tools/moto/moto.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { allocateAddress, createVolume, ec2Of, recordingLog, runInstance, ZONE } from './rig.ts';
 
 const DEFAULT_WAIT_MS = 60_000;
@@ -38,7 +39,7 @@ function newTag(key = 'picl-idp:volume'): Tag {
 
 function attachTo(instanceId: string, tag: Tag, { waitMs = DEFAULT_WAIT_MS, client = ec2 } = {}) {
   const { log, said } = recordingLog();
-  const pollOptions = { endsAt: Date.now() + waitMs, intervalMs: POLL_EVERY_MS, now: Date.now };
+  const pollOptions = { timeoutMs: waitMs, intervalMs: POLL_EVERY_MS, clock: systemClock };
   return { said, attached: attachVolume({ ec2: client, log }, { tag, zone: ZONE, instanceId }, pollOptions) };
 }
 

@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { describe, expect, test } from '@jest/globals';
 import { findWrittenBlock, readRange } from '../../../../app/host/boot/blank-device.ts';
 import { ensureFileSystem, waitForDevice } from '../../../../app/host/boot/file-system.ts';
+import { systemClock } from '../../../../app/platform/waiting.ts';
 import { writeNewVolume } from '../../../../tools/rehearse/instances/volume-files.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { blankDisk, nameDevice } from './rig.ts';
@@ -169,7 +170,7 @@ test('a mkfs failure is reported with its error output', async () => {
 });
 
 describe('the device of a volume', () => {
-  const soon = (waitMs: number) => ({ endsAt: Date.now() + waitMs, intervalMs: 5, now: Date.now });
+  const soon = (waitMs: number) => ({ timeoutMs: waitMs, intervalMs: 5, clock: systemClock });
 
   test('is found by volume id once it appears', async () => {
     const devices = join(folder, 'devices');

@@ -24,8 +24,8 @@ import {
   untilArrived,
 } from '../../../../tools/rigs/log-agent.ts';
 import { envelopeOf, type RelpServer } from '../../../../tools/rigs/relp-server.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 /** Allows several agent restarts of up to ten seconds each on a busy host. */
 const TEST_TIMEOUT_MS = 300_000;

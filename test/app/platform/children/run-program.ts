@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 
 interface LogLine {
   readonly service: string;

@@ -4,10 +4,10 @@ import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createOperatorCommands } from '../../../../app/services/dbwriter/operator/commands.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { totpCode } from '../../../support/authenticator.ts';
 import { clientOf, errnoOf, plainUser } from '../../../support/secured-user.ts';
-import { until } from '../../../support/until.ts';
 import { backingOver } from '../../storage/cassandra/test-store.ts';
 
 export const EAST = 'us-east-1';

@@ -5,14 +5,14 @@ import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts'
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { connectCassandra } from '../../../../app/storage/cassandra/connect.ts';
 import { openEnvironment, type ScenarioEnvironment } from '../../../../tools/prove/environment/environment.ts';
-import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
+import { retryStoreCall } from '../../../../tools/prove/workload/retry-store-call.ts';
 import { disableHints, enableHints } from '../../../../tools/rigs/cassandra/management.ts';
 import { openNodeSession } from '../../../../tools/rigs/cassandra/node-session.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 import { allRegionsCases, EAST, WEST } from './all-regions-cases.ts';
 
 jest.setTimeout(400_000);
@@ -34,7 +34,7 @@ describeRing('two regions and a witness', () => {
 
   const connect = async (region: string) => {
     const settings = { ...cluster.settings(region, 'dbwriter'), CASSANDRA_REQUEST_MS_MAX: 10_000 };
-    return (await withRetries(() => connectCassandra({ settings, now: Date.now, log: SILENT }))).client;
+    return (await retryStoreCall(() => connectCassandra({ settings, now: Date.now, log: SILENT }))).client;
   };
   beforeAll(async () => {
     cluster = await useTestCluster();

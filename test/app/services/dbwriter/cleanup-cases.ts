@@ -13,9 +13,9 @@ import { createSyncData } from '../../../../app/services/dbwriter/assignments/sy
 import { createStorageClient } from '../../../../app/services/syncstorage/client.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { addAccount, assignUser, deleteAccount, findUser, type OpenedStore } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 import { NODE, openStorageService, type StorageService } from '../syncstorage/support/storage-service.ts';
 
 const CALLS = { url: NODE, secrets: { current: { id: 'dbwriter-1', key: 'ef'.repeat(32) } } };

@@ -4,9 +4,9 @@ import { describe, test } from '@jest/globals';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { startCleanup } from '../../../../app/services/dbwriter/assignments/cleanup.ts';
 import { listPurgeEntries } from '../../../../app/storage/cassandra/assignments/left-data-operations.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { assignUser, EMPTY_STORES } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 import { memoryCluster, storeOver } from '../../storage/cassandra/test-store.ts';
 import { cleanupCases } from './cleanup-cases.ts';
 

@@ -9,8 +9,8 @@ import { startEventRelay } from '../../../../app/services/dbwriter/events/relay.
 import { createCassandraStore } from '../../../../app/storage/cassandra/store.ts';
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import type { Store } from '../../../../app/storage/open.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 import { simulatedCassandra } from '../../storage/cassandra/simulated-cassandra.ts';
 import { confirmationsOf, withFastClock } from '../../storage/cassandra/test-store.ts';
 import { accountOf, CREATED_AT, freshRecords, passwordOf } from '../../storage/records.ts';

@@ -15,6 +15,7 @@ import { dueMinutes, startMailRetries } from '../../../../app/services/dbwriter/
 import type { QueuedMail } from '../../../../app/storage/mail-ports.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
+import { until } from '../../../../tools/waiting.ts';
 import {
   CONTEXT,
   openEmbeddedBacking,
@@ -25,7 +26,6 @@ import {
   stretched,
   TEST_KEYRING,
 } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 import { backingOver, memoryCluster } from '../../storage/cassandra/test-store.ts';
 import { accountOf, freshRecords } from '../../storage/records.ts';
 

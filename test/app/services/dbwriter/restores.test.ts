@@ -20,10 +20,10 @@ import { createStorageClient } from '../../../../app/services/syncstorage/client
 import type { Store } from '../../../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { addAccount, deleteAccount, findUser, setPassword } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 import { openEmbedded } from '../../storage/sql/temporary.ts';
 import { NODE, openStorageService } from '../syncstorage/support/storage-service.ts';
 

@@ -7,8 +7,8 @@ import { type Sweeper, startSweeper } from '../../../../app/services/dbwriter/as
 import type { StorageClient, StorageUser } from '../../../../app/services/syncstorage/client.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { addAccount, assignUser, deleteAccount, EMPTY_STORES, type OpenedStore } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 
 const service = 'sync-1.5';
 const OWN = 'https://own.example';

@@ -11,9 +11,9 @@ import {
 } from '../../../../app/services/dbwriter/assignments/token-revocation.ts';
 import { createStorageClient } from '../../../../app/services/syncstorage/client.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { addAccount, assignUser, EMPTY_STORES, type OpenedStore } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 import { passwordOf } from '../../storage/records.ts';
 import { NODE, openStorageService, type StorageService } from '../syncstorage/support/storage-service.ts';
 

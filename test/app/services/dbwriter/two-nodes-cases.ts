@@ -8,9 +8,9 @@ import { createMultiNodeData } from '../../../../app/services/dbwriter/assignmen
 import type { ConnectToStorage } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { Store } from '../../../../app/storage/open.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { assignUser, findUser, type OpenedStore } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 import { addUser, EAST, openNode, openTwoNodes, WEST } from './two-nodes.ts';
 
 const service = 'sync-1.5';

@@ -12,9 +12,9 @@ import { createStorageClient } from '../../../../app/services/syncstorage/client
 import { createAssigner } from '../../../../app/services/tokenserver/assigning.ts';
 import type { VerifiedIdentity } from '../../../../app/services/tokenserver/proofs/proof.ts';
 import type { Store } from '../../../../app/storage/open.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { addAccount, assignUser, deleteAccount, findUser } from '../../../support/stores.ts';
-import { until } from '../../../support/until.ts';
 import { passwordOf } from '../../storage/records.ts';
 import { authorizationOf, openStorageService, tokenOf } from '../syncstorage/support/storage-service.ts';
 

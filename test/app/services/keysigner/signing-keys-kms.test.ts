@@ -4,11 +4,11 @@ import { verify } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { SigningUnavailable } from '../../../../app/services/keysigner/signing-keys.ts';
 import { openKmsSigningKeys } from '../../../../app/services/keysigner/signing-keys-kms.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
 import { withFakeAbortTimeouts } from '../../../support/fake-timers.ts';
 import { callKeysigner, keysignerServer, REQUEST } from '../../../support/keysigner.ts';
 import { type LocalKms, startLocalKms } from '../../../support/kms.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { eventually, until } from '../../../support/until.ts';
 
 let kms: LocalKms;
 const closing: (() => void)[] = [];

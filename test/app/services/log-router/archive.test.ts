@@ -15,8 +15,8 @@ import { openQueue, type Queue } from '../../../../app/services/log-router/queue
 import type { QueueReader } from '../../../../app/services/log-router/queue/reader.ts';
 import { envelope } from '../../../../tools/rigs/line-sender.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 import { type FakeS3, linesOf, startFakeS3 } from './fake-s3.ts';
 
 const log = pino({ level: 'silent' });

@@ -8,8 +8,8 @@ import { pino } from 'pino';
 import { listenForLines } from '../../../../app/services/log-router/line-server.ts';
 import { type LogIdentities, makeIdentities, openSender, writeIdentity } from '../../../../tools/rigs/line-sender.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 const folder = tempDir(memoryTmpdir());
 let ours: LogIdentities;

@@ -8,8 +8,8 @@ import { type PutMetrics, sendMetrics } from '../../../../app/services/log-route
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
 import { envelope } from '../../../../tools/rigs/line-sender.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 const NOW = Date.parse('2026-12-22T12:00:00.000Z');
 const RESTART = { figures: { 'restarts.worker': 1 } };

@@ -13,8 +13,8 @@ import { createDeadLetterFile, type DeadLetterFile } from '../../../../app/servi
 import { sendToSearch } from '../../../../app/services/log-router/search/send-to-search.ts';
 import { envelope } from '../../../../tools/rigs/line-sender.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 import { type FakeSearch, startFakeSearch } from './fake-search.ts';
 
 const NOW = Date.parse('2026-12-22T12:00:00.000Z');

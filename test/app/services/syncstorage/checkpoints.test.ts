@@ -10,8 +10,8 @@ import { createCleaner } from '../../../../app/services/syncstorage/store/cleane
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { watchOpenFiles } from '../../../../app/storage/sqlite-open-files.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 test('commits stop checkpointing while the backlog is large, resume once it is gone, and the log shrinks', async () => {
   const folder = tempDir(memoryTmpdir());

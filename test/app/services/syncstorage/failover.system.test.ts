@@ -9,8 +9,8 @@ import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
 import { type RecordingForwarder, startRecordingForwarder } from '../../../../tools/rigs/recording-forwarder.ts';
 import { signIn, signUp, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { eventually, until } from '../../../support/until.ts';
 import { dataOf } from './support/firefox-data.ts';
 import { startStorageProcess } from './support/storage-process.ts';
 

@@ -5,8 +5,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createRandom } from '../../../../tools/prove/workload/random.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SEED } from '../../../support/seed.ts';
-import { until } from '../../../support/until.ts';
 import { type StorageProcess, startStorageProcess } from './support/storage-process.ts';
 import type { SendRequest } from './support/storage-service.ts';
 

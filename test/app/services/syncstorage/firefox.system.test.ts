@@ -11,9 +11,9 @@ import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
 import { signalProcess } from '../../../../tools/rigs/processes.ts';
 import { signIn, submitForm, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
+import { eventually } from '../../../../tools/waiting.ts';
 import { totpCode } from '../../../support/authenticator.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { eventually } from '../../../support/until.ts';
 import { dataOf, type FirefoxData } from './support/firefox-data.ts';
 
 const STEP_MS = 240_000;

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { listeningPort } from '../../../../app/platform/http-server.ts';
 import { createAdmission } from '../../../../app/services/syncstorage/in-flight.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { authorizationOf, openStorageService, type StorageService, tokenOf } from './support/storage-service.ts';
 
 const MIB = 1_048_576;

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { Kysely } from 'kysely';
 import { query } from '../../../../app/services/syncstorage/mysql/database.ts';
 import { openMysqlRecords } from '../../../../app/services/syncstorage/mysql/store.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 import { useMysqlRecords } from './support/mysql-records.ts';
 import { NODE, START, serveStore, WRONG_SIZES } from './support/storage-service.ts';
 

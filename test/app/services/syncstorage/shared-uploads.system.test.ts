@@ -7,11 +7,11 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { query } from '../../../../app/services/syncstorage/mysql/database.ts';
 import { openMysqlRecords } from '../../../../app/services/syncstorage/mysql/store.ts';
 import { createRandom } from '../../../../tools/prove/workload/random.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { fileOf, unpack } from '../../../releases/released.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 import { ConcurrentDevices, type TrySend } from './support/concurrent-devices.ts';
 import { useMysqlRecords } from './support/mysql-records.ts';
 import { startStorageProcess } from './support/storage-process.ts';

@@ -12,8 +12,8 @@ import {
   type IssuersOptions,
   IssuerUnavailable,
 } from '../../../../app/services/tokenserver/proofs/issuers.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { withFakeAbortTimeouts } from '../../../support/fake-timers.ts';
-import { until } from '../../../support/until.ts';
 
 const KEY = createAssertionKey().publicKey;
 

@@ -6,10 +6,10 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { getGlobalDispatcher } from 'undici';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
 import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
+import { eventually } from '../../../../tools/waiting.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { eventually } from '../../../support/until.ts';
 
 const UID = 'ab'.repeat(16);
 const DOWN = { status: 503, body: '' };

@@ -2,9 +2,9 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { until } from '../../../../tools/waiting.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { bySession, signedClient } from '../../../support/signed-client.ts';
-import { until } from '../../../support/until.ts';
 
 let accounts: AccountsService;
 const { call, create } = signedClient(() => accounts);

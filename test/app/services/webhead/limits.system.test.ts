@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 
 const TIME_MS = 90_000;
 const PROCESSES = 3;

@@ -5,11 +5,11 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { ANDROID_ID, SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { mailText } from '../../../../app/mail/texts.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { AUTHORIZATION_REQUEST, redemption, SYNC, signedBy } from '../../../support/oauth-client.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
 import { openEmbeddedBacking } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 
 const MINUTE_MS = 60_000;
 const token = 'ab'.repeat(32);

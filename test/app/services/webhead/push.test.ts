@@ -10,8 +10,8 @@ import { Agent } from 'undici';
 import { metricsOf } from '../../../../app/platform/metrics.ts';
 import { createPush } from '../../../../app/services/webhead/push.ts';
 import type { DeviceRecord } from '../../../../app/storage/records.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 
 /** Decrypts messages as a device would. */
 const ece = createRequire(join(process.cwd(), 'package.json'))('http_ece') as {

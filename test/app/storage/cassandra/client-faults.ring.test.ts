@@ -12,10 +12,10 @@ import { createRandom } from '../../../../tools/prove/workload/random.ts';
 import { simulateFullDisk } from '../../../../tools/rigs/cassandra/management.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 
 const HERE = 'us-east-1';
 const THERE = 'us-west-2';

@@ -15,11 +15,11 @@ import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { openOperatorSession } from '../../../../tools/prove/environment/operator.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { closeConnections } from '../../../support/cassandra/close-connections.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { until } from '../../../support/until.ts';
 
 const READ = 'SELECT uid, created_at, dead_at, WRITETIME(uid) AS written_at FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'INSERT INTO picl.sessions (stored_id, uid, created_at) VALUES (?, ?, ?) USING TTL 60 AND TIMESTAMP ?';

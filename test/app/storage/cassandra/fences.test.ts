@@ -6,8 +6,8 @@ import { pino } from 'pino';
 import type { ReadOptions, Row } from '../../../../app/storage/cassandra/client.ts';
 import { openFences } from '../../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
-import { until } from '../../../support/until.ts';
 
 const EVERY_MS = 20;
 const POLLING = { timeoutMs: 120_000, intervalMs: EVERY_MS };

@@ -17,8 +17,8 @@ import { checkSchema } from '../../../../app/storage/cassandra/schema-version.ts
 import { enableSecurity, isSecurityEnabled } from '../../../../app/storage/cassandra/security-gate.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { eventually } from '../../../../tools/waiting.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { eventually } from '../../../support/until.ts';
 
 const TIMEOUT_MS = 120_000;
 const FIRST = MIGRATIONS.length;

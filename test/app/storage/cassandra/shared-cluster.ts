@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, jest } from '@jest/globals';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { connectCassandra } from '../../../../app/storage/cassandra/connect.ts';
-import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
+import { retryStoreCall } from '../../../../tools/prove/workload/retry-store-call.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
@@ -33,7 +33,7 @@ export function useSharedCluster(): SharedCluster {
     ring = await useTestCluster();
     const region = ring.nodes[0]?.dataCentre ?? '';
     const settings = { ...ring.settings(region, 'dbwriter'), CASSANDRA_REQUEST_MS_MAX: REQUEST_TIMEOUT_MS };
-    opened = await withRetries(() => connectCassandra({ settings, now: Date.now, log: SILENT }));
+    opened = await retryStoreCall(() => connectCassandra({ settings, now: Date.now, log: SILENT }));
     client = withFastClock(withReadRetries(opened.client));
   }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(async () => {
@@ -51,5 +51,5 @@ export function useSharedCluster(): SharedCluster {
 }
 
 function withReadRetries(client: CassandraClient): CassandraClient {
-  return { ...client, read: (...args) => withRetries(() => client.read(...args), { triesMax: READS_MAX }) };
+  return { ...client, read: (...args) => retryStoreCall(() => client.read(...args), { triesMax: READS_MAX }) };
 }

@@ -6,7 +6,7 @@ import { forEachConcurrent } from '../../../../app/platform/for-each-concurrent.
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { createRandom } from '../../../../tools/prove/workload/random.ts';
-import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
+import { retryStoreCall } from '../../../../tools/prove/workload/retry-store-call.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../../support/seed.ts';
 import { expectMatchesModel } from '../model-walk.ts';
@@ -31,9 +31,12 @@ describeRing('real and simulated Cassandra', () => {
   test.each([SEED, SEED + 1000])('return the same results for random statement sequences: seed %d', async (seed) => {
     await forEachConcurrent(WALKED_TABLES.entries(), { atOnce: TABLES_AT_ONCE }, async ([index, table]) => {
       const random = createRandom(seed + index);
-      await withRetries(() => walkStatements([cluster.client, simulatedCassandra()], { table, steps: STEPS, random }), {
-        triesMax: TRIES_MAX,
-      });
+      await retryStoreCall(
+        () => walkStatements([cluster.client, simulatedCassandra()], { table, steps: STEPS, random }),
+        {
+          triesMax: TRIES_MAX,
+        },
+      );
     });
   });
 

@@ -13,8 +13,8 @@ import { openSession } from '../../../../app/storage/mysql/session.ts';
 import { createBatchedInsert } from '../../../../app/storage/sql/batched-insert.ts';
 import type { SqlConnection } from '../../../../app/storage/sql/dialect/dialect.ts';
 import { createTransactionRunner } from '../../../../app/storage/sql/unavailable.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
 import { useMysql } from '../../../support/mysql.ts';
-import { eventually, until } from '../../../support/until.ts';
 import { accountOf, sessionOf } from '../records.ts';
 
 const server = useMysql();

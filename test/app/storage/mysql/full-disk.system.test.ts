@@ -15,9 +15,9 @@ import { connectAsOperator } from '../../../../app/storage/mysql/connect.ts';
 import { startWriterRole } from '../../../../app/storage/mysql/replication/writer-role.ts';
 import { COLLATION } from '../../../../app/storage/mysql/server-check.ts';
 import { type MysqlServer, startMysqlServer } from '../../../../tools/mysql/server.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { openMysqlStore } from '../../../support/mysql.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
 import { NODE, START, serveStore } from '../../services/syncstorage/support/storage-service.ts';
 import { accountOf } from '../records.ts';
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { batched } from '../../../../app/storage/sql/batching.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 
 const nextIteration = () => new Promise(setImmediate);
 

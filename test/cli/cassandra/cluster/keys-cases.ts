@@ -15,9 +15,9 @@ import { openFileStore } from '../../../../cli/keys/file-store.ts';
 import { clusterSecrets } from '../../../../cli/keys/target.ts';
 import type { TestNode } from '../../../../tools/rigs/cassandra/plan.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { closeConnections } from '../../../support/cassandra/close-connections.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { until } from '../../../support/until.ts';
 
 const MS_MAX = 240_000;
 /** A node accepts a role's old password for two more seconds. */

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import { watchPortForward } from '../../../../cli/cassandra/cluster/port-forward.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 
 const host = '127.0.0.1';
 let server: Server;

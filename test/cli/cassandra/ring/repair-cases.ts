@@ -8,8 +8,8 @@ import { runDailyPaxosRepair } from '../../../../tools/rigs/cassandra/daily-repa
 import { scheduleRepairs, setHintWindow } from '../../../../tools/rigs/cassandra/management.ts';
 import type { TestNode } from '../../../../tools/rigs/cassandra/plan.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
-import { until } from '../../../support/until.ts';
 
 const MS_MAX = 300_000;
 const REPAIRED_MS_MAX = 120_000;

@@ -10,7 +10,7 @@ import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import { readClusterCreation } from '../../../../cli/cassandra/ring/restore/journals.ts';
 import { withStore } from '../../../../cli/cassandra/ring/restore/operator-store.ts';
 import { lazySession } from '../../../../cli/cassandra/ring/session.ts';
-import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
+import { retryStoreCall } from '../../../../tools/prove/workload/retry-store-call.ts';
 import { backUp } from '../../../../tools/rigs/cassandra/nightly-backup.ts';
 import type { TestCluster } from '../../../../tools/rigs/cassandra/test-cluster.ts';
 import { accountOf, sessionOf } from '../../../app/storage/records.ts';
@@ -24,7 +24,7 @@ export function restoreCases(theRing: () => TestCluster): void {
   const ring = (...parameters: readonly string[]) =>
     piclIdp(['ring', ...parameters, '--yes', '--ring', theRing().file]);
   const inStore = (use: Parameters<typeof withStore>[2]) =>
-    withRetries(() => withStore(ringFileTarget(theRing().file, { contact: undefined }), 'us-east-1', use));
+    retryStoreCall(() => withStore(ringFileTarget(theRing().file, { contact: undefined }), 'us-east-1', use));
 
   test(
     'a restore recovers lost data, but not sessions or an account deleted just before it',

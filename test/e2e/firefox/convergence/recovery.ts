@@ -5,11 +5,11 @@ import { createAccountsClient } from '../../../../app/client/client.ts';
 import { waitForEmails } from '../../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { startFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
-import { signIn, signUp, syncs, until } from '../../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signIn, signUp, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
 import { dataOf } from '../../../app/services/syncstorage/support/firefox-data.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { fixedPorts } from '../../../support/ports.ts';
-import { eventually } from '../../../support/until.ts';
 import {
   enabledEngines,
   expireToken,
@@ -116,7 +116,7 @@ export async function trySync(firefox: TestFirefox): Promise<void> {
 export async function syncWithPause(firefox: TestFirefox, request: string, interrupt: () => Promise<unknown>) {
   await firefox.run(pauseBefore, request);
   const syncing = trySync(firefox);
-  await until(`the request ${request}`, () => firefox.run(isPaused));
+  await until(`the request ${request}`, () => firefox.run(isPaused), FIREFOX_WAIT);
   await interrupt();
   await firefox.run(resume);
   await syncing;

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { expect } from '@jest/globals';
 import type { Credentials } from '../../../../tools/rehearse/journey.ts';
-import { eventually } from '../../../support/until.ts';
+import { eventually } from '../../../../tools/waiting.ts';
 import { runConsole } from '../two-regions/helpers.ts';
 import type { TestRehearsal } from '../two-regions/rehearsal.ts';
 import type { FirefoxAction } from './firefox.ts';

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { expect } from '@jest/globals';
 import type { Credentials } from '../../../../tools/rehearse/journey.ts';
-import { eventually } from '../../../support/until.ts';
+import { eventually } from '../../../../tools/waiting.ts';
 import { runConsole } from '../two-regions/helpers.ts';
 import { shellAfter } from '../two-regions/operator-shell.ts';
 import type { TestRehearsal } from '../two-regions/rehearsal.ts';

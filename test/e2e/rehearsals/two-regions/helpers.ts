@@ -2,7 +2,7 @@
 
 import { expect } from '@jest/globals';
 import type { InstanceStatus } from '../../../../tools/rehearse/console/protocol.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import type { TestRehearsal } from './rehearsal.ts';
 
 export const ACCOUNTS_URL = 'https://accounts.loadtest.idp.example.org';

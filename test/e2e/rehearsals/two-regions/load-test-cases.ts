@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import type { LoadTestResult } from '../../../../tools/loadtest/result.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { instancesOf, SLOW_POLLING, waitUntilAllHealthy } from './helpers.ts';
 import type { TestRehearsal } from './rehearsal.ts';
 

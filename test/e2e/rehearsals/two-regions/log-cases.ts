@@ -1,7 +1,7 @@
 /** Tests that the logs of every role reach OpenSearch. */
 
 import { expect, test } from '@jest/globals';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import type { TestRehearsal } from './rehearsal.ts';
 
 /** The services that write log files. Searching by role would also match lines from the systemd journal. */

@@ -4,7 +4,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import {
   ACCOUNTS_URL,
   call,

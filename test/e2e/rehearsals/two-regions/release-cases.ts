@@ -5,7 +5,7 @@ import { afterAll, expect, test } from '@jest/globals';
 import { readAssembly, stacksOf } from '../../../../cli/topology/assembly.ts';
 import { prepareImages } from '../../../../tools/rehearse/images/images.ts';
 import { IMAGE_CACHE } from '../../../../tools/rehearse/start.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { makeChangedRelease, type PLACES } from './changed-release.ts';
 import { FIRST_REGION, SECOND_REGION, shell } from './helpers.ts';
 import { inOperatorShell, shellAfter } from './operator-shell.ts';

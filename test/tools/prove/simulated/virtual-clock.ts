@@ -1,8 +1,8 @@
 /** A virtual clock that jumps to the next timer, which makes simulations fast and deterministic. */
 
-import type { Clock } from '../../../../tools/prove/workload/testbed.ts';
+import type { TestbedClock } from '../../../../tools/prove/workload/testbed.ts';
 
-interface VirtualClock extends Clock {
+interface VirtualClock extends TestbedClock {
   /** Advances time until the promise settles. @throws Error if no timers remain. */
   drive<Value>(promise: Promise<Value>): Promise<Value>;
 }
@@ -13,7 +13,7 @@ export function createVirtualClock(startsAt = 1_700_000_000_000): VirtualClock {
   return {
     now: () => now,
     time: () => now,
-    pause: (ms) =>
+    sleep: (ms) =>
       new Promise((wake) => {
         const at = now + ms;
         const place = sleepers.findIndex((sleeper) => sleeper.at > at);

@@ -3,7 +3,7 @@
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { OneTimeTokenRecord, SealedAccountRecord, SessionRecord } from '../../../../app/storage/records.ts';
 import type { Random } from '../../../../tools/prove/workload/random.ts';
-import type { Clock } from '../../../../tools/prove/workload/testbed.ts';
+import type { TestbedClock } from '../../../../tools/prove/workload/testbed.ts';
 
 /** The bugs that can be injected, typical of naive stores. */
 export const FAULTS = [
@@ -70,7 +70,7 @@ export interface Wire {
 
 export interface WireOptions {
   readonly regions: readonly string[];
-  readonly clock: Clock;
+  readonly clock: TestbedClock;
   readonly random: Random;
   readonly fault?: Fault | undefined;
 }
@@ -84,8 +84,8 @@ export function createWire({ regions, clock, random, fault }: WireOptions): Wire
     tokens: new Map(),
     deaths: new Map(),
   }));
-  const later = (ms: number, run: () => void) => void clock.pause(ms).then(run);
-  const step = () => clock.pause(random.below(STEP_MS_MAX));
+  const later = (ms: number, run: () => void) => void clock.sleep(ms).then(run);
+  const step = () => clock.sleep(random.below(STEP_MS_MAX));
   const has = (one: Fault) => fault === one;
   return {
     views,

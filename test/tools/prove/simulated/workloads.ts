@@ -31,7 +31,7 @@ export function runOnSimulatedStore({ seed, fault }: { seed: number; fault?: Fau
         shouldContinue: () => clock.now() < deadline,
       }),
     ]);
-    await clock.pause(SETTLE_MS);
+    await clock.sleep(SETTLE_MS);
     const operations = [...races.operations, ...lives];
     const final = await readFinalState(testbed, { operations, atOnce: 8 });
     return { operations, final, maxLagMs: SIMULATED_LAG_MS_MAX };

@@ -23,9 +23,9 @@ import { INTERNET } from '../../../../tools/rehearse/types.ts';
 import { createDeployment } from '../../../../tools/trial/deploy.ts';
 import type { CreatedResource, ResourceRegistry } from '../../../../tools/trial/resource-registry.ts';
 import { prepareAccount } from '../../../../tools/trial/try-deploy.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { fixtureEnvironment } from '../../../fixtures/environments.ts';
 import { sharedStacks } from '../../../support/topology/assembly.ts';
-import { until } from '../../../support/until.ts';
 import { runInNamespace } from './run-in-namespace.ts';
 
 const EAST = 'us-east-1';

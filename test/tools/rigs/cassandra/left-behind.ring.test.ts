@@ -13,8 +13,8 @@ import { runFiles } from '../../../../tools/rigs/cassandra/run-files.ts';
 import { supervisorClient } from '../../../../tools/rigs/cassandra/supervisor-client.ts';
 import { startTestCluster } from '../../../../tools/rigs/cassandra/use-cluster.ts';
 import { signalProcess } from '../../../../tools/rigs/processes.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
-import { until } from '../../../support/until.ts';
 
 /** Generous, for a host that is running other tests. */
 const TEST_TIMEOUT_MS = 120_000;

@@ -5,7 +5,7 @@ import type { NodeMetrics } from '../../../../../app/cassandra/node/health/metri
 import { logEachMinute } from '../../../../../app/cassandra/node/health/minute-report.ts';
 import type { Health } from '../../../../../app/cassandra/node/health/observer.ts';
 import type { Log } from '../../../../../app/platform/log.ts';
-import { until } from '../../../../support/until.ts';
+import { until } from '../../../../../tools/waiting.ts';
 
 const FIGURES: NodeMetrics = {
   node: 'ring-1',

@@ -16,9 +16,9 @@ import {
 import type { TestNode } from '../../../../../tools/rigs/cassandra/plan.ts';
 import type { TestCluster } from '../../../../../tools/rigs/cassandra/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/rigs/cassandra/use-cluster.ts';
+import { until } from '../../../../../tools/waiting.ts';
 import { describeRing } from '../../../../support/cassandra/describe-ring.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
-import { until } from '../../../../support/until.ts';
 import { settingsOf } from '../settings.ts';
 
 const PROGRAM = ['--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts'];

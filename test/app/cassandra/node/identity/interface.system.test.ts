@@ -11,8 +11,9 @@ import {
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { attachInterface } from '../../../../../app/cassandra/node/identity/interface.ts';
 import type { Tag } from '../../../../../app/host/boot/attachable.ts';
+import { systemClock } from '../../../../../app/platform/waiting.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../../tools/moto/moto.ts';
-import { until } from '../../../../support/until.ts';
+import { until } from '../../../../../tools/waiting.ts';
 import { ec2Of, recordingLog, runInstance, ZONE } from '../../../host/boot/rig.ts';
 
 const ENOUGH_MS = 60_000;
@@ -58,7 +59,7 @@ function takeBy(
   { waitMs = ENOUGH_MS, client = ec2 } = {},
 ) {
   const { log, said } = recordingLog();
-  const patience = { endsAt: Date.now() + waitMs, intervalMs: POLL_EVERY_MS, now: Date.now };
+  const patience = { timeoutMs: waitMs, intervalMs: POLL_EVERY_MS, clock: systemClock };
   return { said, taken: attachInterface({ ec2: client, log }, { tag, zone: ZONE, instanceId, address }, patience) };
 }
 

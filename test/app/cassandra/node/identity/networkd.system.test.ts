@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { until } from '../../../../support/until.ts';
+import { until } from '../../../../../tools/waiting.ts';
 import {
   createTwoInterfaces,
   MACHINE_ADDRESS,

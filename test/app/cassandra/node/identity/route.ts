@@ -7,6 +7,7 @@ import { excludeFromNetworkd, writeNodeRoute } from '../../../../../app/cassandr
 import { addressInSubnet, ensureRouted, waitForLink } from '../../../../../app/cassandra/node/identity/routing.ts';
 import type { ManagementClient } from '../../../../../app/cassandra/node/management/client.ts';
 import { createLogger } from '../../../../../app/platform/log.ts';
+import { systemClock } from '../../../../../app/platform/waiting.ts';
 import { RING_NODE } from '../settings.ts';
 
 const [address = '', subnet = '', macAddress = '', step = 'route'] = process.argv.slice(2);
@@ -14,7 +15,7 @@ const route = { macAddress, ...addressInSubnet(address, subnet), storagePort: 70
 
 if (step === 'route') {
   await ensureRouted(
-    await waitForLink(macAddress, { endsAt: Date.now() + 50, intervalMs: 10, now: Date.now }),
+    await waitForLink(macAddress, { timeoutMs: 50, intervalMs: 10, clock: systemClock }),
     route,
     route,
   );

@@ -7,7 +7,7 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { retry } from '../../../../../app/platform/wait-for-condition.ts';
+import { retry } from '../../../../../app/platform/waiting.ts';
 import {
   connectStretcher,
   type Stretcher,
@@ -16,9 +16,9 @@ import {
 } from '../../../../../app/services/webhead/stretcher/client.ts';
 import { type StretcherProcess, startStretcher } from '../../../../../app/services/webhead/stretcher/process.ts';
 import { descendantProcesses, signalProcess } from '../../../../../tools/rigs/processes.ts';
+import { until } from '../../../../../tools/waiting.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
-import { until } from '../../../../support/until.ts';
 
 const START_MS = 90_000;
 /** The onepw protocol's test vector. */

@@ -18,9 +18,9 @@ import {
 } from '../../../../../tools/prove/services/fixtures.ts';
 import { waitForLastEmail } from '../../../../../tools/prove/services/mailbox.ts';
 import { memoryTmpdir } from '../../../../../tools/rigs/memory-tmpdir.ts';
+import { eventually, until } from '../../../../../tools/waiting.ts';
 import { enroll } from '../../../../support/authenticator.ts';
 import { bearer } from '../../../../support/bearer-fetch.ts';
-import { eventually, until } from '../../../../support/until.ts';
 
 jest.setTimeout(180_000);
 
