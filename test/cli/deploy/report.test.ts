@@ -40,7 +40,13 @@ test.each(['refused', 'deployed'] as const)('a plan that is %s prints no command
 
 test('the plan of a rollback offers no commands', () => {
   const steps = [{ title: 'restore prod-us-east-1-box', commands: [], minutes: 35 }];
-  expect(report('planned', { steps }).join('\n')).not.toContain('commands');
+  expect(report('planned', { steps })).toEqual([
+    'Deployed: nothing',
+    'Next: an unknown version, from an unknown commit',
+    'Plan for prod, about 35 min:',
+    '  1. restore prod-us-east-1-box (35 min)',
+    'prod was not changed, because of --plan.',
+  ]);
 });
 
 test('with --json, only the plan event has the commands', () =>

@@ -118,7 +118,7 @@ test('responds with 503 if the secrets cannot be read', async () => {
 
 test("the other node's tokens cause no reload of the secrets", async () => {
   const renewed = jest.spyOn(service.secretsReader, 'renewed');
-  await send(FOREIGN_TOKEN);
+  expect(await send(FOREIGN_TOKEN)).toEqual(UNAVAILABLE);
   expect(renewed).not.toHaveBeenCalled();
 });
 
