@@ -20,13 +20,37 @@ const GUIDE = readFileSync('docs/self-hosting/admin-page.md', 'utf8');
 
 let box: TestBox;
 beforeAll(async () => {
-  box = await startBox({ parameters: ['--admin'] });
+  box = await startBox({ parameters: ['--admin', '--proxies', '1'] });
 });
 afterAll(() => box?.stop());
 
 function ruleIn(language: string): string {
   const [, rule = ''] = new RegExp(`\`\`\`${language}\n([^\`]+)`).exec(GUIDE) ?? [];
   return rule.replace('192.168.0.0/16', `${INSIDE}/32`).replace('http://127.0.0.1:8080', box.accountsUrl);
+}
+
+function refusedClients(): readonly string[] {
+  const lines = box.logs().match(/^.*"msg":"refused an admin sign-in"}$/gm) ?? [];
+  return lines.map((line) => JSON.parse(line).client);
+}
+
+/** Signs in from the home network with a wrong token. @returns the `client` field of the resulting log line */
+async function loggedClient(port: number, headers: readonly string[]): Promise<string | undefined> {
+  const earlierCount = refusedClients().length;
+  const body = JSON.stringify({ token: 'wrong' });
+  const head = [
+    'POST /admin/api/sign-in HTTP/1.1',
+    'Host: sync.example.org',
+    'Connection: close',
+    'Content-Type: application/json',
+    `Content-Length: ${body.length}`,
+    ...headers,
+  ];
+  const socket = connect({ host: '127.0.0.1', port, localAddress: INSIDE });
+  socket.write(`${head.join('\r\n')}\r\n\r\n${body}`);
+  expect(await text(socket)).toContain('That is not the admin token');
+  await until('the log line', () => refusedClients().length > earlierCount);
+  return refusedClients()[earlierCount];
 }
 
 const PROXIES = {
@@ -68,6 +92,14 @@ describe.each(Object.entries(PROXIES))('behind %s', (_name, start) => {
     expect(await get('/admin', INSIDE)).toContain('Admin sign-in');
     expect(await get('/admin/api/status', INSIDE)).toContain('Your session has ended');
     expect(await get('/__heartbeat__', OUTSIDE)).toMatch(/^HTTP\/1.1 200/);
+  });
+
+  test("the log identifies the client's address, not the proxy's or one that the client supplies", async () => {
+    const boxPort = Number(new URL(box.accountsUrl).port);
+    const insideClient = await loggedClient(boxPort, [`X-Forwarded-For: ${INSIDE}`]);
+    expect(insideClient).toMatch(/^[0-9a-f]{12}$/);
+    expect(await loggedClient(port, [])).toBe(insideClient);
+    expect(await loggedClient(port, ['X-Forwarded-For: 203.0.113.9'])).toBe(insideClient);
   });
 
   test.each([
