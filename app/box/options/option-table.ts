@@ -72,7 +72,7 @@ export const BOX_OPTIONS = {
   }),
   BOX_TOKEN_PORT: option(
     '--token-port <number>',
-    "the token server's own port (default: the next free one)",
+    "the token server's own port (default: the higher of the main and mail ports plus 1, normally 9002)",
     port.optional(),
   ),
   BOX_LISTEN_HOST: option(
