@@ -68,7 +68,7 @@ export function flowMatrixPage(environments: Readonly<Record<string, Topology>>)
     '| Cassandra nodes | the fixed network interfaces that carry database traffic |',
     '| Cassandra instances | the primary network interfaces of the same hosts |',
     '| MySQL instances | the Aurora cluster for accounts in a region. RDS replicates it outside the VPCs |',
-    '| Sync database instances | the Aurora cluster of a Sync storage node. Nodes do not replicate |',
+    '| Sync database instances | the Aurora cluster of a storage node. Nodes do not replicate |',
     '| log router | the service that forwards logs to OpenSearch and S3 |',
     '| mail sink | a test inbox that captures outgoing email |',
     '| box | a single instance that runs all services |',

@@ -117,7 +117,7 @@ test('making accounts writable moves nobody, and an account of the lost node can
 });
 
 test('after the evacuation, the running Firefoxes converge, including what they saved during the outage', async () => {
-  await followRunbook('Evacuate a lost Sync node');
+  await followRunbook('Evacuate a lost storage node');
   const follow = (device: Device) =>
     eventually(async () => {
       await device.call('sync');
@@ -142,7 +142,7 @@ test("when the region returns and its node reopens, nobody moves, and the delete
     (await heartbeatSucceeds(rehearsal, `https://${FIRST_REGION}.accounts.${ZONE}`)) &&
     (await rehearsal.status()).machines.every(({ health }) => health === 'healthy');
   await until('the old region to serve', isBack, { timeoutMs: 600_000, intervalMs: 5000 });
-  expect(await followRunbook('Evacuate a lost Sync node')).toContain('moved 0 users');
+  expect(await followRunbook('Evacuate a lost storage node')).toContain('moved 0 users');
   await operate(`nodes update ${FIRST_NODE} --no-down --no-closed`);
 
   await eventually(async () => expect(await clients.countRecords(deletedUser)).toBe(0), RETRIES);
