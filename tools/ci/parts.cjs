@@ -2,7 +2,7 @@
 /**
  * The parts of CI, in the order in which they run. `triggers` are globs of the files whose changes need a part.
  * `timeoutMinutes` limits its job on GitHub, including the installation. It only has to catch a hang, so it is at
- * least three times the part's duration in docs/benchmarks.md.
+ * least three times the part's duration in docs/development/benchmark-results.md.
  */
 
 const PRODUCT = ['{app,bin,cli,lib,regions}/**'];

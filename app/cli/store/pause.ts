@@ -4,7 +4,7 @@
 const TUNNEL_BYTES_PER_SECOND = 700_000;
 /** The average of accounts, sessions, devices and Sync users. */
 const ROW_BYTES = 500;
-/** Copying and verifying on one host, as in docs/benchmarks.md. */
+/** Copying and verifying on one host, as in docs/development/benchmark-results.md. */
 const ROWS_PER_SECOND = 5700;
 
 export interface Transfer {
