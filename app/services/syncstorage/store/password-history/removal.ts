@@ -21,7 +21,7 @@ export interface HistoryRemoval {
   eraseIfKeyChanged(caller: Caller): void;
   /** Erases the histories of all the owner's uids in the same way, and saves the owner's off switch. */
   eraseAccount(owner: string, isEnabled: boolean): void;
-  /** Deletes the owner's off switch. */
+  /** Deletes the owner's off switch, and the key ids of the owner's uids. */
   forgetAccount(owner: string): void;
   /** Evicts the user's oldest versions until the limits are met. */
   trim(uid: number): Steps;
@@ -76,6 +76,10 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
   const saveAccount = database.prepare('INSERT OR REPLACE INTO passwordHistoryAccounts VALUES (?, ?, ?)');
   const selectKeyId = database.prepare('SELECT keyId FROM passwordHistoryKeyIds WHERE uid = ?');
   const saveKeyId = database.prepare('INSERT OR REPLACE INTO passwordHistoryKeyIds VALUES (?, ?)');
+  const deleteKeyId = database.prepare('DELETE FROM passwordHistoryKeyIds WHERE uid = ?');
+  const deleteOwnedKeyIds = database.prepare(
+    'DELETE FROM passwordHistoryKeyIds WHERE uid IN (SELECT uid FROM owners WHERE owner = ?)',
+  );
   const deleteAccount = database.prepare('DELETE FROM passwordHistoryAccounts WHERE owner = ?');
 
   const historyOf = (uid: number) => findHistory.get(uid) as HistoryRow | undefined;
@@ -115,7 +119,10 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
 
   return {
     erase: (uid) => eraseUid(uid, true),
-    discard: (uid) => eraseUid(uid, false),
+    discard: (uid) => {
+      eraseUid(uid, false);
+      deleteKeyId.run(uid);
+    },
     eraseIfKeyChanged: ({ uid, keyId }) => {
       if (days === 0 || keyId === undefined || selectKeyId.get(uid)?.['keyId'] === keyId) return;
       inTransaction(database, () => {
@@ -128,7 +135,11 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
         for (const { number } of selectOwned.all(owner)) detach(Number(number));
         saveAccount.run(owner, Number(isEnabled), now());
       }),
-    forgetAccount: (owner) => void deleteAccount.run(owner),
+    forgetAccount: (owner) =>
+      inTransaction(database, () => {
+        deleteAccount.run(owner);
+        deleteOwnedKeyIds.run(owner);
+      }),
     *trim(uid) {
       for (;;) {
         const rows = selectExcess(historyOf(uid));

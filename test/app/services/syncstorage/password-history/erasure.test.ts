@@ -93,6 +93,17 @@ test.each([
   expect(await storedAfterCleanup(service)).toEqual(['of Ben', 'old', 'old keys']);
 });
 
+test.each([
+  ['a purge', purge],
+  ["the account's deletion", () => service.admin.forgetAccount?.('ana')],
+])("%s forgets the id of the user's key", async (_name, remove) => {
+  await historyUser(service, 7, 'ana', '1-a').list();
+  await historyUser(service, 8, 'ben', '1-b').list();
+  await remove();
+  const keyIds = service.database.prepare('SELECT uid, keyId FROM passwordHistoryKeyIds').all();
+  expect(keyIds).toEqual([{ uid: 8, keyId: '1-b' }]);
+});
+
 test('a new password keeps the history', async () => {
   await service.admin.revokeTokens(7, START);
   expect(await ana.payloads()).toEqual(['old']);
