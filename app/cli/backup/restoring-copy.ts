@@ -171,7 +171,7 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
   if (obstacle !== undefined) throw refusal(obstacle);
   await confirm('Move the present database aside, and install the copy?');
   // No server has accepted a write since a pending copy was saved, so its history has every erasure.
-  const isHistoryErased = reported?.state !== 'pending' && erasePasswordHistory(staged, join(folder, name));
+  const isHistoryErased = reported?.state !== 'pending' && (await erasePasswordHistory(staged, join(folder, name)));
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
