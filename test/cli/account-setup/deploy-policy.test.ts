@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
+import { boundaryRequirement } from '../../../cli/account-setup/boundary.ts';
 import {
   DEPLOY_POLICY_CHARACTERS_MAX,
   deployPolicy,
@@ -35,6 +36,14 @@ test.each(Object.entries(files))(
   '%s fits into a managed policy: if not, use fewer environments or regions in one checkout',
   (_, text) => expect(text.replaceAll(/\s/g, '').length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX),
 );
+
+const ENVIRONMENTS = [...new Set(projectStacks().flatMap(({ environment }) => environment ?? []))];
+test.each(ENVIRONMENTS)('the upload for %s fits, with all image pipelines and the boundary requirement', (name) => {
+  const uploaded = projectStacks().filter(({ environment }) => environment === name || environment === undefined);
+  const document = deployPolicy(uploaded);
+  const Statement = mergeStatements(document.Statement, boundaryRequirement('123456789012'));
+  expect(JSON.stringify({ ...document, Statement }).length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX);
+});
 
 test('allows exactly the services that the templates use', () => {
   const allowedServices = new Set(
