@@ -26,7 +26,13 @@ import { fileOf, unpack } from './released.ts';
 jest.setTimeout(300_000);
 
 const REGION = 'us-east-1';
-const DERIVATIONS = [
+const OTHER_DEFECTS = [
+  {
+    change: 'no sign-in script',
+    place: 'assets',
+    statement: 'if (name === pages.script.name) continue;',
+    cause: 'sign-in page: GET \\S+\\.js returned 404',
+  },
   {
     change: 'another password hash',
     place: 'verifyHash',
@@ -99,7 +105,7 @@ function contextFor(dataFolder: string, log: (line: string) => void): Context {
 }
 
 describe.each([
-  ['the current sources', currentRelease, [...LOCKOUTS, ...DERIVATIONS]],
+  ['the current sources', currentRelease, [...LOCKOUTS, ...OTHER_DEFECTS]],
   ['0fb4384', () => keptRelease('0fb4384'), [...LOCKOUTS]],
 ] as const)('a box of %s', (_, findRelease, badReleases) => {
   // The deploys share a data folder, so that each meets the account and the rate limits that the earlier ones have left.

@@ -13,6 +13,7 @@ export const PLACES = {
   upload: { path: 'app/services/syncstorage/routes/writing.ts', pattern: /\*'POST \/storage\/:collection'.*\n/ },
   router: { path: 'app/services/log-router/main.ts', pattern: /^(?=await runService\()/m },
   start: { path: 'app/services/webhead/main.ts', pattern: /^(?=await runService\()/m },
+  assets: { path: 'app/services/webhead/pages/pages.ts', pattern: /for \(const .* of assets\) \{\n/ },
   totp: { path: 'app/domain/accounts/totp.ts', pattern: /createHmac\('sha1'/ },
   links: { path: 'app/box/plan/role-settings.ts', pattern: /DBWRITER_MAIL_CONTENT_URL: `.*\/pages`/ },
   clients: { path: 'app/domain/oauth/clients.ts', pattern: /const FIREFOX_CLIENTS\b.*?\n\]/s },
