@@ -148,9 +148,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'mail/sink/start.ts',
     'services/webhead/stretcher/local.ts',
     // With external accounts, it serves the connect page.
-    ...['connect', 'connect-files', 'fields', 'html', 'pages', 'texts'].map(
-      (name) => `services/webhead/pages/${name}.ts`,
-    ),
+    ...['connect', 'connect-files', 'html', 'pages', 'texts'].map((name) => `services/webhead/pages/${name}.ts`),
     // The admin page sends a test email.
     'mail/mailer.ts',
     'mail/render.ts',

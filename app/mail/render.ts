@@ -1,5 +1,6 @@
 /** Renders an email's subject, link, headers, text part and HTML part. */
 
+import { escapeHtml } from '../platform/escape-html.ts';
 import type { Mail, MailContext } from './mail.ts';
 import { type MailLanguage, type MailText, mailLanguage, mailText } from './texts.ts';
 
@@ -172,17 +173,4 @@ ${otpParagraph}<p style="margin: 0; font-size: 13px; line-height: 1.5; color: #5
 </body>
 </html>
 `;
-}
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  "'": '&#39;',
-};
-
-/** Escapes a text for use between tags and within quoted attributes. */
-export function escapeHtml(text: string): string {
-  return text.replace(/[&<>"']/g, (character) => ESCAPES[character] ?? '');
 }

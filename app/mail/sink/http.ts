@@ -1,11 +1,11 @@
 /** The HTTP server of the mail sink, which captures email for testing: a JSON mailbox API and a web inbox. */
 
 import type { FastifyInstance } from 'fastify';
+import { escapeHtml } from '../../platform/escape-html.ts';
 import { createHttpServer, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
-import { escapeHtml } from '../render.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const BODY_BYTES_MAX = 1024;

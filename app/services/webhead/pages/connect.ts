@@ -2,9 +2,9 @@
 
 import { encodeQR } from 'qr';
 import { isLoopbackUrl } from '../../../platform/addresses.ts';
+import { escapeHtml } from '../../../platform/escape-html.ts';
 import { accountPreferences, type Preferences } from '../../../platform/firefox-preferences.ts';
 import { preferenceFilesHtml } from './connect-files.ts';
-import { escapeHtml } from './fields.ts';
 import type { PageLanguage } from './texts.ts';
 
 const DESKTOP_PREFERENCE = 'identity.fxaccounts.autoconfig.uri';

@@ -9,11 +9,6 @@ import type { PageTexts } from './texts.ts';
 export const EMAIL_INPUT_ATTRIBUTES =
   'type="text" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck="false"';
 
-/** Escapes a setting for use between tags and within double quotes. */
-export function escapeHtml(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
-}
-
 export function secondaryButton(id: string, label: string): string {
   return `<button type="button" id="${id}" class="second">${label}</button>`;
 }

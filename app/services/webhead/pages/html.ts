@@ -3,12 +3,12 @@
  * submission.
  */
 
+import { escapeHtml } from '../../../platform/escape-html.ts';
 import { connectInstructions, withPairing } from './connect.ts';
 import {
   codeField,
   EMAIL_INPUT_ATTRIBUTES,
   emailField,
-  escapeHtml,
   HIDDEN_USERNAME_INPUT,
   newPasswordFields,
   passwordField,
