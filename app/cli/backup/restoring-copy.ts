@@ -27,11 +27,12 @@ import { tableLines } from '../table-lines.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { withCleanup } from './files.ts';
+import { withLockedFolder } from './folder-lock.ts';
 import { copyDatabase, type DatabaseSummary, hasLog, inspectDatabase, isOtherServersRecords } from './inspecting.ts';
+import { checkSpaceForMounted } from './installing.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { erasePasswordHistory } from './password-history.ts';
 import { describeReplaced } from './restore-report.ts';
-import { checkSpaceForMounted, withLockedFolder } from './restoring.ts';
 import { KEYRING } from './secrets.ts';
 
 const REPLACED_FOLDER_PATTERN = /before-restore-\d+$/;
