@@ -52,7 +52,7 @@ export function createCassandraTarget(client: CassandraClient): SeedTarget {
     };
     return [
       write(INSERT_ACCOUNT, { ...accountRow, previous_generation: 0 }, NO_EXPIRY_SECONDS),
-      write(STATEMENTS.writeEntry, accountRow, NO_EXPIRY_SECONDS),
+      write(STATEMENTS.writeEmailEntry, accountRow, NO_EXPIRY_SECONDS),
       write(INSERT_SESSION, sessionRow, SESSION_SECONDS),
       write(STATEMENTS.writeAccountSession, { ...sessionRow, written: true }, SESSION_SECONDS),
       write(STATEMENTS.writeDevice, columns.deviceValues(device), SESSION_SECONDS),
@@ -64,7 +64,7 @@ export function createCassandraTarget(client: CassandraClient): SeedTarget {
     // The number of seeded accounts is stored in the `created_at` column of a picl.newest_tokens row, under a key that
     // cannot be a real uid.
     readCount: async (uid) =>
-      columns.numberOf(await readRow(client, STATEMENTS.readNewest, { uid, kind: 'count' }), 'created_at'),
+      columns.numberOf(await readRow(client, STATEMENTS.readNewestToken, { uid, kind: 'count' }), 'created_at'),
     insert: async (batch, { key, count }) => {
       // Wait for all writes before reporting a failure, so that a retry does not overlap writes that are still in
       // flight.
@@ -79,7 +79,7 @@ export function createCassandraTarget(client: CassandraClient): SeedTarget {
         created_at: count,
         written_at: SEED_TIMESTAMP_MICROS + count,
       };
-      await write(STATEMENTS.writeNewest, countRow, NO_EXPIRY_SECONDS);
+      await write(STATEMENTS.writeNewestToken, countRow, NO_EXPIRY_SECONDS);
     },
     close: () => client.close(),
   };

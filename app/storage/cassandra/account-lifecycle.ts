@@ -166,7 +166,7 @@ async function deleteAccount(
 function deletionLwt(previousRow: Row, { account, deadAt, onlyUnverified }: Deletion, changeId: string): Lwt {
   const { uid } = account;
   const generation = numberOf(previousRow, 'generation');
-  const cql = onlyUnverified ? STATEMENTS.deleteUnverifiedAccount : STATEMENTS.deleteAccount;
+  const cql = onlyUnverified ? STATEMENTS.markUnverifiedAccountDead : STATEMENTS.markAccountDead;
   const values = {
     ...keyOf(account),
     uid,

@@ -55,7 +55,7 @@ export async function claimByUid(
   columns: Columns,
   { uid, requester }: { uid: Hex; requester: Requester },
 ): Promise<Row | undefined> {
-  const indexEntry = await findRow(context, STATEMENTS.readEntry, {
+  const indexEntry = await findRow(context, STATEMENTS.readEmailEntry, {
     keys: { uid },
     requester,
     isThere: (row) => row !== undefined,

@@ -28,7 +28,7 @@ export async function purgeDeletedAccount(
   const [row] = await client.read(STATEMENTS.readWholeAccount, key, { confirmed: 'all' });
   if (row === undefined || !isPurgeable(row, now)) return false;
   const { applied } = await client.executeSerial(
-    STATEMENTS.forgetDeadAccount,
+    STATEMENTS.deleteDeadAccount,
     { ...key, seen_uid: row['uid'] },
     'global',
   );

@@ -51,10 +51,10 @@ export function createDeviceCommandOperations({ client }: StoreContext): DeviceC
         // A message that was moved here from a SQL store has a lower index. Without its marker, it would be sent again.
         const seconds = secondsLeft > 0 ? secondsLeft : DEVICE_COMMAND_SECONDS;
         const marker = { ...keyOf(index), given_at: givenAt };
-        return client.write(STATEMENTS.giveDeviceCommand, { ...marker, written_at: writtenAt, seconds });
+        return client.write(STATEMENTS.markDeviceCommandDelivered, { ...marker, written_at: writtenAt, seconds });
       };
       const remove = (index: number) =>
-        client.write(STATEMENTS.forgetDeviceCommand, { ...keyOf(index), written_at: client.timestamp(index) });
+        client.write(STATEMENTS.deleteDeviceCommand, { ...keyOf(index), written_at: client.timestamp(index) });
       await Promise.all([...deliveredIndexes.map(markDelivered), ...acknowledgedIndexes.map(remove)]);
     },
   };
@@ -66,7 +66,7 @@ export function createDeviceCommandOperations({ client }: StoreContext): DeviceC
  */
 export async function deleteMessages(client: CassandraClient, { uid, id }: { uid: string; id: string }): Promise<void> {
   const values = { uid, device_id: id, written_at: client.timestamp() };
-  await catchUnavailable(client.write(STATEMENTS.forgetDeviceCommands, values));
+  await catchUnavailable(client.write(STATEMENTS.deleteDeviceCommands, values));
 }
 
 /** Deletes the queued messages of all devices of an account. Best effort, like {@link deleteMessages}. */
@@ -76,7 +76,7 @@ export async function deleteAccountMessages(client: CassandraClient, uid: string
 
 /** Runs `work` for each device that is not destroyed, regardless of its generation. */
 async function forEachDevice(client: CassandraClient, uid: string, work: (id: string) => Promise<void>): Promise<void> {
-  const rows = await client.read(STATEMENTS.readDeviceDeaths, { uid });
+  const rows = await client.read(STATEMENTS.readDeviceStates, { uid });
   const ids = rows.filter((row) => row['dead_at'] === null).map((row) => textOf(row, 'id'));
   await forEachConcurrent(ids, { atOnce: DEVICE_CONCURRENCY }, work);
 }

@@ -48,7 +48,7 @@ const registerDevice: Operation<'registerDevice'> = async (context, device) => {
   const deadline = operationDeadline(context);
   const [session, rows] = await Promise.all([
     findSession(context, device),
-    client.read(STATEMENTS.readDeviceDeaths, { uid: device.uid }),
+    client.read(STATEMENTS.readDeviceStates, { uid: device.uid }),
   ]);
   if (session === undefined) return { outcome: 'dead-session' };
   const { deviceId } = session;
@@ -179,7 +179,7 @@ async function clearDeadDevices(client: CassandraClient, uid: Hex, rows: readonl
   const dead = rows.filter((row) => numberOf(row, 'dead_at') > 0).slice(0, MAX_CLEANUP_ROWS);
   const clear = (row: Row) => {
     const previousWrittenAt = Math.max(numberOf(row, 'birth_written_at'), numberOf(row, 'death_written_at'));
-    return client.write(STATEMENTS.clearDevice, {
+    return client.write(STATEMENTS.deleteDevice, {
       uid,
       id: row['id'],
       written_at: client.timestamp(previousWrittenAt),

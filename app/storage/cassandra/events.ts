@@ -171,7 +171,12 @@ function createEventWriter({ client, region }: FeedContext) {
       await client.write(STATEMENTS.writeEvent, { ...values, written_at: client.timestamp(after), seconds });
     },
     drop: ({ cursor }: StoredAccountEvent, { after }: WriteOptions = {}): Promise<void> =>
-      client.write(STATEMENTS.dropEvent, { region, hour: hourOf(cursor), cursor, written_at: client.timestamp(after) }),
+      client.write(STATEMENTS.deleteEvent, {
+        region,
+        hour: hourOf(cursor),
+        cursor,
+        written_at: client.timestamp(after),
+      }),
   };
 }
 

@@ -37,8 +37,8 @@ export function createJanitor(
       visit: async (row, now) => (await deleteIfExpired(store, row, now)) || maintainAccount(client, row, now),
     }),
     createScan(client, {
-      firstPageCql: STATEMENTS.firstEntries,
-      nextPageCql: STATEMENTS.entriesAfter,
+      firstPageCql: STATEMENTS.firstEmailEntries,
+      nextPageCql: STATEMENTS.emailEntriesAfter,
       key: 'uid',
       visit: (row) => maintainEntry(client, row),
     }),

@@ -46,7 +46,7 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
   const writtenAt = ({ takenAt }: MailEntry) => takenAt * 1000;
   const clearContent = (mail: MailEntry) => {
     const key = { region, minute: minuteOf(mail), id: mail.id };
-    return client.write(STATEMENTS.emptyMail, {
+    return client.write(STATEMENTS.eraseMailContent, {
       ...key,
       written_at: client.timestamp(writtenAt(mail)),
       seconds: ttlSeconds,
@@ -54,7 +54,11 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
   };
   const recordFailure = ({ uid, kind, id }: MailEntry, failedAt: number) => {
     const failure = { uid, kind, failed_id: id, failed_at: failedAt };
-    return client.write(STATEMENTS.failMail, { ...failure, written_at: client.timestamp(), seconds: ttlSeconds });
+    return client.write(STATEMENTS.recordMailFailure, {
+      ...failure,
+      written_at: client.timestamp(),
+      seconds: ttlSeconds,
+    });
   };
   const giveUp = async (mail: MailEntry, failedAt: number) => {
     pending.leave(mail);

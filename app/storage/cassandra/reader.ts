@@ -116,7 +116,7 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
         (row) => deviceCommandRecord(row) ?? [],
       ),
     ...createMailReader(client),
-    ping: async () => void (await readRow(client, STATEMENTS.readEntry, { uid: 'ping' })),
+    ping: async () => void (await readRow(client, STATEMENTS.readEmailEntry, { uid: 'ping' })),
     close: () => client.close(),
   };
 }
@@ -146,8 +146,8 @@ async function replacedAt(
 ): Promise<number | null> {
   if (!isReplacedByNext(kind)) return null;
   const pointsToOtherToken = (row: Row | undefined) => row !== undefined && textOf(row, 'stored_id') !== storedId;
-  if (!pointsToOtherToken(await readRow(client, STATEMENTS.readNewest, { uid, kind }))) return null;
-  const [newest] = await confirmations.rows(STATEMENTS.readNewest, { uid, kind }, requester);
+  if (!pointsToOtherToken(await readRow(client, STATEMENTS.readNewestToken, { uid, kind }))) return null;
+  const [newest] = await confirmations.rows(STATEMENTS.readNewestToken, { uid, kind }, requester);
   return pointsToOtherToken(newest) ? Math.max(createdAt, numberOf(newest, 'created_at')) : null;
 }
 

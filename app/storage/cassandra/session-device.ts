@@ -110,14 +110,14 @@ export async function claimSession(
 /** Releases a session that a device has moved away from, if it still belongs to the device. */
 export async function freeSession(context: StoreContext, claim: Claim): Promise<void> {
   const { session, deviceId } = claim;
-  const row = await readRow(context.client, STATEMENTS.readAttachment, keyOf(session));
+  const row = await readRow(context.client, STATEMENTS.readSessionDevice, keyOf(session));
   if (textOf(row, 'device_id') !== deviceId || numberOf(row, 'dead_at') > 0) return;
   await changeAttachment(context, row, { ...claim, deviceId: '' });
 }
 
 /** Marks the attachment as destroyed. @returns true for exactly one of several concurrent callers. */
 export async function endAttachment(context: StoreContext, claim: Claim & { deadAt: number }): Promise<boolean> {
-  let row = await readRow(context.client, STATEMENTS.readAttachment, keyOf(claim.session));
+  let row = await readRow(context.client, STATEMENTS.readSessionDevice, keyOf(claim.session));
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     if (numberOf(row, 'dead_at') > 0) return false;
     const result = await changeAttachment(context, row, claim);
@@ -138,8 +138,8 @@ function changeAttachment(
   const newValues = { uid: session.uid, device_id: deviceId, claimed_at: context.now(), claimed_by: claimId };
   const [createCql, updateCql] =
     deadAt === undefined
-      ? [STATEMENTS.claimSession, STATEMENTS.claimSessionFrom]
-      : [STATEMENTS.endUnclaimed, STATEMENTS.endAttachment];
+      ? [STATEMENTS.createSessionDevice, STATEMENTS.changeSessionDevice]
+      : [STATEMENTS.createDeadSessionDevice, STATEMENTS.markSessionDeviceDead];
   const lwt: Lwt = {
     scope: 'region',
     change: {
@@ -152,7 +152,7 @@ function changeAttachment(
         seconds: REVOCATION_SECONDS,
       },
     },
-    readBack: { cql: STATEMENTS.readAttachment, values: keyOf(session) },
+    readBack: { cql: STATEMENTS.readSessionDevice, values: keyOf(session) },
     // After a timeout: our write was applied (`mine`), can be retried (`as-seen`), or lost a race (`moved`).
     classify: (row) => {
       const currentClaimId = textOf(row, 'claimed_by');

@@ -73,7 +73,7 @@ export function removeFromSessionIndex(
   { uid, createdAt, storedId }: Pick<SessionRecord, 'uid' | 'createdAt' | 'storedId'>,
 ): Promise<void> {
   const key = { uid, created_at: createdAt, stored_id: storedId };
-  return client.write(STATEMENTS.forgetAccountSession, { ...key, written_at: client.timestamp() });
+  return client.write(STATEMENTS.deleteAccountSession, { ...key, written_at: client.timestamp() });
 }
 
 /** Destroys a session's device, unless the device has since moved to another session. */
@@ -107,7 +107,7 @@ async function renewDeviceTtl(
   const pointedAt = numberOf(row, 'device_written_at');
   const seconds = SESSION_SECONDS;
   const pointer = { stored_id: storedId, device_id: deviceId };
-  await client.write(STATEMENTS.pointSession, { ...pointer, written_at: pointedAt, seconds });
+  await client.write(STATEMENTS.setDeviceIdInSession, { ...pointer, written_at: pointedAt, seconds });
   const key = { uid, id: deviceId ?? '' };
   const device = await readRow(client, STATEMENTS.readDevice, key);
   if (device === undefined || liveDeviceRecord(device) === undefined) return;
@@ -129,13 +129,13 @@ export async function setDeviceOfSession(
 ): Promise<number> {
   const writtenAt = client.timestamp(pointedAt);
   const pointer = { stored_id: storedId, device_id: deviceId };
-  await client.write(STATEMENTS.pointSession, { ...pointer, written_at: writtenAt, seconds: SESSION_SECONDS });
+  await client.write(STATEMENTS.setDeviceIdInSession, { ...pointer, written_at: writtenAt, seconds: SESSION_SECONDS });
   return writtenAt;
 }
 
 export function markSessionDead(client: CassandraClient, storedId: string, deadAt: number): Promise<void> {
   const marker = { stored_id: storedId, dead_at: deadAt };
-  return client.write(STATEMENTS.killSession, {
+  return client.write(STATEMENTS.markSessionDead, {
     ...marker,
     written_at: client.timestamp(),
     seconds: REVOCATION_SECONDS,
@@ -149,6 +149,10 @@ export async function markDeviceDead(
   deadAt: number,
 ): Promise<void> {
   const marker = { uid, id, dead_at: deadAt };
-  await client.write(STATEMENTS.killDevice, { ...marker, written_at: client.timestamp(), seconds: REVOCATION_SECONDS });
+  await client.write(STATEMENTS.markDeviceDead, {
+    ...marker,
+    written_at: client.timestamp(),
+    seconds: REVOCATION_SECONDS,
+  });
   await deleteMessages(client, { uid, id });
 }

@@ -92,10 +92,10 @@ async function markNewest(
   { uid, kind, storedId, createdAt }: OneTimeTokenRecord,
   seconds: number,
 ): Promise<void> {
-  const row = await readRow(client, STATEMENTS.readNewest, { uid, kind });
+  const row = await readRow(client, STATEMENTS.readNewestToken, { uid, kind });
   const pointer = { uid, kind, stored_id: storedId, created_at: createdAt };
   const writtenAt = client.timestamp(numberOf(row, 'written_at'));
-  await client.write(STATEMENTS.writeNewest, { ...pointer, written_at: writtenAt, seconds });
+  await client.write(STATEMENTS.writeNewestToken, { ...pointer, written_at: writtenAt, seconds });
 }
 
 /** Builds the LWT that spends one try. */
@@ -127,7 +127,7 @@ function spendTryLwt(
  * the rewrite replicates it to the others.
  */
 function rewriteDeadAt(storedId: string, { seconds, deadAt }: { seconds: number; deadAt: number }): Statement {
-  return { cql: STATEMENTS.endTokenAgain, values: { stored_id: storedId, dead_at: deadAt, seconds } };
+  return { cql: STATEMENTS.rewriteTokenDeadAt, values: { stored_id: storedId, dead_at: deadAt, seconds } };
 }
 
 function tokenLwt(storedId: string, lwt: Pick<Lwt, 'change' | 'classify' | 'again'>): Lwt {

@@ -36,7 +36,7 @@ export function writeDeletedEntry(client: Writer, { uid }: Pick<AccountKey, 'uid
  * @returns whether the entry needed repair.
  */
 export async function repairEntry(client: Writer, account: AccountKey): Promise<boolean> {
-  const row = await readRow(client, STATEMENTS.readEntry, { uid: account.uid });
+  const row = await readRow(client, STATEMENTS.readEmailEntry, { uid: account.uid });
   if (textOf(row, 'normalized_email') !== '' && row?.['seconds_left'] === null) return false;
   await writeEntry(client, account, { seconds: NO_EXPIRY_SECONDS, after: numberOf(row, 'written_at') });
   return true;
@@ -72,5 +72,5 @@ function writeEntry(
   { seconds, after }: { seconds: number; after?: number },
 ): Promise<void> {
   const entry = { uid, normalized_email: normalizedEmail };
-  return client.write(STATEMENTS.writeEntry, { ...entry, written_at: client.timestamp(after), seconds });
+  return client.write(STATEMENTS.writeEmailEntry, { ...entry, written_at: client.timestamp(after), seconds });
 }

@@ -112,7 +112,7 @@ function createConverters({ client, scan, regions }: CassandraAccess, lookUp: Lo
     tokens: async (row) => {
       const token = await ifValid(columns.oneTimeTokenRecord(row));
       if (token === undefined || !isReplacedByNext(token.kind)) return token;
-      const newest = await lookUp(STATEMENTS.readNewest, { uid: token.uid, kind: token.kind });
+      const newest = await lookUp(STATEMENTS.readNewestToken, { uid: token.uid, kind: token.kind });
       return newest === undefined || newest['stored_id'] === token.storedId ? token : undefined;
     },
     mails: async (row) => {

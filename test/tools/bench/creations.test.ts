@@ -16,7 +16,7 @@ test('records the claim, directory entry, event, key fetch token and session wit
     .map(({ cql, consistency, serialConsistency }) => [names.get(cql), serialConsistency ?? consistency]);
   for (const statement of [
     ['readAccount', 'localQuorum'],
-    ['writeEntry', 'localQuorum'],
+    ['writeEmailEntry', 'localQuorum'],
     ['createAccount', 'serial'],
     ['writeEvent', 'localQuorum'],
     ['createToken', 'localSerial'],

@@ -183,7 +183,11 @@ describeRing('writers with clock skew', () => {
     const values = sessionValues({ ...session, normalizedEmail: account.normalizedEmail });
     const soon = () => ({ written_at: client.timestamp(), seconds: 1000 });
     await client.write(STATEMENTS.writeSession, { ...values, ...soon() });
-    await client.write(STATEMENTS.pointSession, { stored_id: session.storedId, device_id: device.id, ...soon() });
+    await client.write(STATEMENTS.setDeviceIdInSession, {
+      stored_id: session.storedId,
+      device_id: device.id,
+      ...soon(),
+    });
     const { uid, id, name } = device;
     for (const part of [device, { uid, id, name }])
       await client.write(STATEMENTS.writeDevice, { ...deviceValues(part), ...soon() });

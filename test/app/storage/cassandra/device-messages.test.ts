@@ -5,7 +5,7 @@ import { accountOf, CREATED_AT, deviceOf, freshRecords, passwordOf, sessionOf } 
 import { faultyClient } from './faulty-client.ts';
 import { memoryCluster, storeOver } from './test-store.ts';
 
-async function accountWithMessage(failing: 'readDeviceDeaths' | 'forgetDeviceCommands') {
+async function accountWithMessage(failing: 'readDeviceStates' | 'deleteDeviceCommands') {
   freshRecords();
   const ring = memoryCluster();
   const { store } = storeOver(ring);
@@ -26,7 +26,7 @@ async function accountWithMessage(failing: 'readDeviceDeaths' | 'forgetDeviceCom
   };
 }
 
-describe.each(['readDeviceDeaths', 'forgetDeviceCommands'] as const)('when %s fails', (failing) => {
+describe.each(['readDeviceStates', 'deleteDeviceCommands'] as const)('when %s fails', (failing) => {
   test('a password is still set', async () => {
     const { store, account, device } = await accountWithMessage(failing);
     const change = { seenGeneration: account.generation, password: passwordOf(1, account.generation + 1), events: [] };
@@ -44,7 +44,7 @@ describe.each(['readDeviceDeaths', 'forgetDeviceCommands'] as const)('when %s fa
 });
 
 test('a device is destroyed although its messages cannot be deleted', async () => {
-  const { store, account, device } = await accountWithMessage('forgetDeviceCommands');
+  const { store, account, device } = await accountWithMessage('deleteDeviceCommands');
   expect(await store.killDevice(device, { deadAt: CREATED_AT + 1 })).toBe('destroyed');
   expect(await store.devicesOf(account)).toEqual([]);
 });

@@ -30,7 +30,7 @@ beforeEach(async () => {
   await store.createAccount(account, unverified);
 });
 
-const entryOf = async ({ uid }: { uid: string }) => (await client.read(STATEMENTS.readEntry, [uid]))[0];
+const entryOf = async ({ uid }: { uid: string }) => (await client.read(STATEMENTS.readEmailEntry, [uid]))[0];
 const rowOf = async (email: string) => (await client.read(STATEMENTS.readAccount, [email]))[0];
 const secondsLeft = async ({ uid }: { uid: string }) => (await entryOf({ uid }))?.['seconds_left'];
 
@@ -72,7 +72,7 @@ test.each([
 test("clears an email that an older release left in a deleted account's entry", async () => {
   await store.deleteAccount(account, gone);
   const entry = { uid: account.uid, normalized_email: account.normalizedEmail, seconds: REVOCATION_SECONDS };
-  await client.write(STATEMENTS.writeEntry, { ...entry, written_at: client.timestamp() });
+  await client.write(STATEMENTS.writeEmailEntry, { ...entry, written_at: client.timestamp() });
   expect(await scanAll(store.prune, KEEP)).toBe(1);
   expect(await entryOf(account)).toMatchObject({ normalized_email: '' });
 });

@@ -62,7 +62,7 @@ describe('the Cassandra reader', () => {
   }
 
   describe('with replication lag', () => {
-    test.each([['readAccount'], ['readEntry'], ['readSession']] as const)(
+    test.each([['readAccount'], ['readEmailEntry'], ['readSession']] as const)(
       'finds the account and session although %s is stale',
       async (behind) => {
         const reader = readerBehind(behind);
@@ -96,7 +96,7 @@ describe('the Cassandra reader', () => {
       );
       if (older === undefined || newer === undefined) throw new Error('no tokens');
       await store.createOneTimeToken(older, account);
-      const newest = await cluster.client.read(STATEMENTS.readNewest, [account.uid, 'accountResetToken']);
+      const newest = await cluster.client.read(STATEMENTS.readNewestToken, [account.uid, 'accountResetToken']);
       await store.createOneTimeToken(newer, account);
       const isTokenLive = async (reader: AccountReader, { storedId } = newer) =>
         liveOneTimeToken(await reader.oneTimeTokenWithAccount('accountResetToken', storedId, REQUESTER), {
@@ -106,7 +106,7 @@ describe('the Cassandra reader', () => {
       const behind = readerOver({
         ...cluster.client,
         read: async (cql, parameters, options) =>
-          cql === STATEMENTS.readNewest && options?.confirmed === undefined
+          cql === STATEMENTS.readNewestToken && options?.confirmed === undefined
             ? newest
             : cluster.client.read(cql, parameters, options),
       });
@@ -151,7 +151,7 @@ describe('the Cassandra reader', () => {
 
     test.each([
       ['an email', (reader: AccountReader) => reader.accountByEmail('nobody@example.org', REQUESTER), 'readAccount'],
-      ['a uid', (reader: AccountReader) => reader.accountByUid(hexOf(0xa0, 99, 16), REQUESTER), 'readEntry'],
+      ['a uid', (reader: AccountReader) => reader.accountByUid(hexOf(0xa0, 99, 16), REQUESTER), 'readEmailEntry'],
       [
         'a session',
         (reader: AccountReader) => reader.sessionWithAccount(hexOf(0xb0, 99, 32), REQUESTER),

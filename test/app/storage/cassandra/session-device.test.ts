@@ -42,7 +42,7 @@ describe('session and device attachment', () => {
   const names = async () => (await store.devicesOf(account)).map(({ device }) => device.name);
   const revocation = { deadAt: CREATED_AT + 1 };
 
-  test.each([['writeDevice'], ['pointSession']] as const)(
+  test.each([['writeDevice'], ['setDeviceIdInSession']] as const)(
     'takes over a claim ten seconds after its writer crashed before %s',
     async (statement) => {
       await registerAndCrash(1, statement);
@@ -69,7 +69,7 @@ describe('session and device attachment', () => {
     async (behind) => {
       await store.registerDevice(deviceOf(1, session));
       now += 3_600_000;
-      const client = laggingClient(cluster.client, ['readDeviceDeaths', behind]);
+      const client = laggingClient(cluster.client, ['readDeviceStates', behind]);
       const { store: other } = storeOver(cluster, { client, now: () => now });
       expect(await other.registerDevice(deviceOf(2, session))).toEqual({
         outcome: 'session-has-device',
@@ -111,7 +111,7 @@ describe('session and device attachment', () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     const second = await createSession(2);
-    const client = faultyClient(cluster.client, { readAttachment: ['refused'] });
+    const client = faultyClient(cluster.client, { readSessionDevice: ['refused'] });
     const { store: dying } = storeOver(cluster, { client, now: () => now });
     const { uid, id } = device;
     const moving = dying.updateDevice({ uid, id, sessionStoredId: second.storedId, name: 'moved' });

@@ -54,8 +54,8 @@ describeRing('real and simulated Cassandra', () => {
     freshRecords();
     const uid = hexOf(0xa0, 1, 16);
     for (const client of clients()) {
-      const read = () => client.read(STATEMENTS.readEntry, [uid]);
-      await client.write(STATEMENTS.writeEntry, [uid, 'ends', client.timestamp(), SECONDS_LEFT]);
+      const read = () => client.read(STATEMENTS.readEmailEntry, [uid]);
+      await client.write(STATEMENTS.writeEmailEntry, [uid, 'ends', client.timestamp(), SECONDS_LEFT]);
       expect(await read()).toMatchObject([{ normalized_email: 'ends' }]);
       await wait((SECONDS_LEFT + 1) * 1000);
       expect(await read()).toEqual([]);

@@ -14,8 +14,8 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
   readTime: "reads the node's clock",
   firstAccounts: 'scans the accounts of all tests in token order; compared in a separate test',
   accountsAfter: 'as firstAccounts',
-  firstEntries: 'as firstAccounts',
-  entriesAfter: 'as firstAccounts',
+  firstEmailEntries: 'as firstAccounts',
+  emailEntriesAfter: 'as firstAccounts',
 };
 
 const WALKED = Object.entries<string>({ ...STATEMENTS, ...ASSIGNMENT_STATEMENTS }).filter(

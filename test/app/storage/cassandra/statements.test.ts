@@ -1,6 +1,7 @@
 /** Static checks on the text of all CQL statements. */
 
 import { expect, test } from '@jest/globals';
+import { ACCOUNT_STATEMENTS } from '../../../../app/storage/cassandra/account-statements.ts';
 import { ASSIGNMENT_STATEMENTS } from '../../../../app/storage/cassandra/assignments/statements.ts';
 import { MIGRATIONS } from '../../../../app/storage/cassandra/migrations/list.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
@@ -90,7 +91,7 @@ test('every written parameter is named after its column', () => {
 });
 
 /** The janitor's paged table scans. */
-const TABLE_SCANS = ['firstAccounts', 'accountsAfter', 'firstEntries', 'entriesAfter'] as const;
+const TABLE_SCANS = ['firstAccounts', 'accountsAfter', 'firstEmailEntries', 'emailEntriesAfter'] as const;
 
 test("every statement except the janitor's scans targets one partition", () => {
   const others = all.filter(([, cql]) => {
@@ -123,24 +124,21 @@ test('plain writes set a timestamp, and LWTs do not', () => {
 test('only writes of permanent data and deletes omit the TTL', () => {
   const withoutTtl = all.filter(([, cql]) => isWrite(cql) && !/TTL :/.test(cql)).map(([name]) => name);
   // This includes account deletion: if its marker expired, a replica that missed it would resurrect the account.
-  const ofAccounts = Object.keys(STATEMENTS).filter((name) =>
-    /^(create|set|reseal|mark|lock|unlock|delete).*(Account|Password|Secrets|Verified|Unlock|Locale)/.test(name),
-  );
+  const ofAccounts = Object.entries(ACCOUNT_STATEMENTS).flatMap(([name, cql]) => (isWrite(cql) ? [name] : []));
   const ofUsers = Object.entries(ASSIGNMENT_STATEMENTS).filter(([, cql]) => isWrite(cql));
   const removals = [
-    'clearDevice',
-    'dropEvent',
-    'forgetAccountSession',
-    'forgetDeadAccount',
-    'forgetDeviceCommand',
-    'forgetDeviceCommands',
+    'deleteDevice',
+    'deleteEvent',
+    'deleteAccountSession',
+    'deleteDeviceCommand',
+    'deleteDeviceCommands',
   ];
   const others = ['createFeedReader', 'changeFeedReader', ...ofUsers.map(([name]) => name)];
   expect(withoutTtl.sort()).toEqual([...ofAccounts, ...removals, ...others].sort());
 });
 
 test('no insert writes dead_at, and no statement clears it', () => {
-  const inserts = ['writeSession', 'createToken', 'writeDevice', 'claimSession', 'claimSessionFrom'] as const;
+  const inserts = ['writeSession', 'createToken', 'writeDevice', 'createSessionDevice', 'changeSessionDevice'] as const;
   for (const name of inserts) expect(STATEMENTS[name].split(' IF ')[0]).not.toMatch(/dead_at/);
   expect(all.filter(([, cql]) => /dead_at = (0|'|null)/.test(cql.split(' IF ')[0] ?? ''))).toEqual([]);
 });
@@ -166,7 +164,7 @@ test('every multi-row query has a LIMIT', () => {
   const many = [
     ...TABLE_SCANS,
     'readDevices',
-    'readDeviceDeaths',
+    'readDeviceStates',
     'readAccountSessions',
     'readDeviceCommands',
     'readDeviceCommandSizes',

@@ -53,13 +53,13 @@ describe('the uid-to-email index', () => {
 
   /** Simulates the expiry of a pending entry. */
   async function expireEntry({ uid }: SealedAccountRecord): Promise<void> {
-    const [row] = await cluster.client.read(STATEMENTS.readEntry, [uid]);
+    const [row] = await cluster.client.read(STATEMENTS.readEmailEntry, [uid]);
     const timestamp = cluster.client.timestamp(Number(row?.['written_at']));
     await cluster.client.write('DELETE FROM picl.account_emails USING TIMESTAMP ? WHERE uid = ?', [timestamp, uid]);
   }
 
   const secondsLeft = async ({ uid }: { uid: string }) => {
-    const [row] = await cluster.client.read(STATEMENTS.readEntry, [uid]);
+    const [row] = await cluster.client.read(STATEMENTS.readEmailEntry, [uid]);
     return row === undefined ? 'no entry' : row['seconds_left'];
   };
 
@@ -84,7 +84,7 @@ describe('the uid-to-email index', () => {
       },
     };
     await expect(storeOver(cluster, { client: dying }).store.createAccount(dead, unverified)).rejects.toThrow('dead');
-    expect(take().map(({ statement }) => statement)).toEqual(['readAccount', 'writeEntry']);
+    expect(take().map(({ statement }) => statement)).toEqual(['readAccount', 'writeEmailEntry']);
     expect(await secondsLeft(dead)).toBeGreaterThan(PENDING_ENTRY_SECONDS - 60);
     expect(await store.accountByEmail(dead.normalizedEmail, REQUESTER)).toBeUndefined();
   });
@@ -129,7 +129,9 @@ describe('the uid-to-email index', () => {
     const next = accountOf(3, { normalizedEmail: replaced.normalizedEmail });
     await store.createAccount(next, { replacesUid: replaced.uid, events: [] });
     for (const account of [deleted, replaced]) {
-      expect(await cluster.client.read(STATEMENTS.readEntry, [account.uid])).toMatchObject([{ normalized_email: '' }]);
+      expect(await cluster.client.read(STATEMENTS.readEmailEntry, [account.uid])).toMatchObject([
+        { normalized_email: '' },
+      ]);
       expect(await secondsLeft(account)).toBeGreaterThan(REVOCATION_SECONDS - 60);
       expect(await store.accountByUid(account.uid, REQUESTER)).toBeUndefined();
     }

@@ -144,7 +144,7 @@ describeRing('operations with lost responses', () => {
     },
     {
       name: 'a deletion',
-      statement: 'deleteAccount',
+      statement: 'markAccountDead',
       take: async (faulty) => {
         const account = await create(1);
         const events = [eventOf('delete', account)];
@@ -190,7 +190,7 @@ describeRing('operations with lost responses', () => {
     },
     {
       name: 'the registration of a device',
-      statement: 'claimSession',
+      statement: 'createSessionDevice',
       take: async (faulty) => {
         const account = await create(1);
         const session = await createSession(1, account);
@@ -201,7 +201,7 @@ describeRing('operations with lost responses', () => {
     },
     {
       name: 'the destruction of a device',
-      statement: 'endAttachment',
+      statement: 'markSessionDeviceDead',
       take: async (faulty) => {
         const account = await create(1);
         const device = deviceOf(1, await createSession(1, account));
@@ -295,13 +295,13 @@ describeRing('operations with lost responses', () => {
     };
     const { store: faulty } = storeOver(cluster, { client: watched });
     expect(await faulty.takeOneTimeToken(token.kind, token.storedId, revocation)).toBe(true);
-    expect(decided).toEqual([STATEMENTS.takeToken, STATEMENTS.endTokenAgain]);
+    expect(decided).toEqual([STATEMENTS.takeToken, STATEMENTS.rewriteTokenDeadAt]);
   });
 
   test('recognizes a deletion whose response was lost, even after the email is reused', async () => {
     const account = await create(1);
     const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
-    const overtaken = overtakenStore('deleteAccount', () =>
+    const overtaken = overtakenStore('markAccountDead', () =>
       store.createAccount(next, { replacesUid: undefined, events: [] }),
     );
     expect(await overtaken.deleteAccount(account, { ...revocation, onlyUnverified: false, events: [] })).toBe(
