@@ -1,12 +1,17 @@
 /**
  * `npm run guard`: the CI check for infrastructure changes. It fails if a change would lose data or if AWS would reject
- * the change.
+ * the change. It compares the working tree with the template snapshots of a *base*: a commit that may be deployed.
  */
 
 import { Command } from 'commander';
 import { ACCEPTED_FILE } from './guard/accepted.ts';
 import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } from './guard/base.ts';
-import { compareWithCommit, compareWithSnapshots, withReleaseRefusals } from './guard/compare.ts';
+import {
+  type CommitComparison,
+  compareWithCommit,
+  compareWithSnapshots,
+  withReleaseRefusals,
+} from './guard/compare.ts';
 import { reportLines } from './guard/report.ts';
 import { flaggedNames, isPassing, judge } from './guard/verdict.ts';
 import { releasesAt, releasesInWorkingTree, twoNodeSupportOf } from './plan/releases.ts';
@@ -18,9 +23,12 @@ const EXIT_NOT_COMPARED = 2;
 
 interface Options {
   readonly base?: string;
+  /** Stacks and resources whose findings must not fail the check. */
   readonly accept: readonly string[];
   readonly json: boolean;
 }
+
+type BaseComparison = Pick<CommitComparison, 'base' | 'comparison'>;
 
 export const program = new Command('picl-idp guard')
   .description(
@@ -48,36 +56,62 @@ export const program = new Command('picl-idp guard')
   });
 if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
-function guard({ base: baseRef, accept, json }: Options): number {
+/** Runs the check, prints its report and returns the exit code. */
+function guard(options: Options): number {
   const folder = process.cwd();
-  const newest = compareWithCommit(baseRef, folder);
-  const { after, accepted } = newest.comparison;
-  const earlierBases = baseRef === undefined ? findEarlierBases(newest.base, folder) : [];
-  const earlier = earlierBases.map((base) =>
-    compareWithSnapshots({ base, snapshots: readBaseSnapshots(base, folder) }, after, folder),
-  );
-  const compared = [newest, ...earlier].map(({ base, comparison }) => {
-    const support = twoNodeSupportOf({ before: releasesAt(base, folder), after: releasesInWorkingTree(folder) });
-    return { base, comparison: withReleaseRefusals(comparison, support) };
-  });
-  const flaggedResources = new Set(compared.flatMap(({ comparison }) => flaggedNames(comparison)));
-  const unmatchedAccepts = accept.filter((resource) => !flaggedResources.has(resource));
-  if (unmatchedAccepts.length > 0) {
+  const { newest, all } = compareWithBases(options.base, folder);
+
+  const flagged = new Set(all.flatMap(({ comparison }) => flaggedNames(comparison)));
+  const isNotFlagged = (name: string) => !flagged.has(name);
+  const needlessInOption = options.accept.filter(isNotFlagged);
+  if (needlessInOption.length > 0) {
     console.error(
-      `guard: --accept: got ${unmatchedAccepts.join(', ')}, allowed: a resource or stack that the guard rejects`,
+      `guard: --accept: got ${needlessInOption.join(', ')}, allowed: a resource or stack that the guard rejects`,
     );
     return EXIT_NOT_COMPARED;
   }
-  for (const name of accepted.resources.filter((resource) => !flaggedResources.has(resource)))
+  const needlessInFile = newest.comparison.accepted.resources.filter(isNotFlagged);
+  for (const name of needlessInFile)
     console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which the guard does not reject`);
-  const failing = compared.find(({ comparison }) => !isPassing(judge(comparison, accept)));
-  if (failing === undefined && baseRef === undefined) requireUpToDate(folder);
-  const { base, comparison } = failing ?? compared[0] ?? newest;
-  if (base !== newest.base)
+
+  const firstFailure = all.find(({ comparison }) => !isPassing(judge(comparison, options.accept)));
+  if (firstFailure === undefined) {
+    // A pass against the default base counts only if main has no template changes that this branch lacks.
+    if (options.base === undefined) requireUpToDate(folder);
+    printVerdict(newest, options);
+    return 0;
+  }
+  if (firstFailure.base !== newest.base)
     console.error(
-      `guard: ${base.slice(0, 12)} may still be deployed, since later commits are not on origin/main. If it is not, pass the deployed commit with --base.`,
+      `guard: ${firstFailure.base.slice(0, 12)} may still be deployed, since later commits are not on origin/main. If it is not, pass the deployed commit with --base.`,
     );
+  printVerdict(firstFailure, options);
+  return EXIT_REFUSED;
+}
+
+/**
+ * Compares the working tree with each base, newest first. `--base` names the only one. Without it there can be several,
+ * because any unpushed commit of main, or the last pushed one, may be deployed.
+ */
+function compareWithBases(baseOption: string | undefined, folder: string) {
+  const withNewestBase = compareWithCommit(baseOption, folder);
+  const workingTreeStacks = withNewestBase.comparison.after;
+  const earlierBases = baseOption === undefined ? findEarlierBases(withNewestBase.base, folder) : [];
+  const withEarlierBases = earlierBases.map((base) =>
+    compareWithSnapshots({ base, snapshots: readBaseSnapshots(base, folder) }, workingTreeStacks, folder),
+  );
+  const newest = addReleaseFindings(withNewestBase, folder);
+  const earlier = withEarlierBases.map((result) => addReleaseFindings(result, folder));
+  return { newest, all: [newest, ...earlier] };
+}
+
+/** Adds the findings that templates cannot show: whether the release in each AMI supports two Sync storage nodes. */
+function addReleaseFindings({ base, comparison }: BaseComparison, folder: string): BaseComparison {
+  const support = twoNodeSupportOf({ before: releasesAt(base, folder), after: releasesInWorkingTree(folder) });
+  return { base, comparison: withReleaseRefusals(comparison, support) };
+}
+
+function printVerdict({ base, comparison }: BaseComparison, { accept, json }: Options): void {
   const verdict = { base, ...judge(comparison, accept) };
   console.log(json ? JSON.stringify(verdict, null, 1) : reportLines(verdict).join('\n'));
-  return isPassing(verdict) ? 0 : EXIT_REFUSED;
 }
