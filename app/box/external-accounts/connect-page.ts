@@ -9,8 +9,7 @@ import { documentHtml } from '../../services/webhead/pages/html.ts';
 import { readPages } from '../../services/webhead/pages/pages.ts';
 import { type PageLanguage, pageLanguage, pageTexts } from '../../services/webhead/pages/texts.ts';
 import { accountsServiceOf, MOZILLA_ACCOUNTS } from '../options/accounts-service.ts';
-import type { ExternalAccounts } from './external-accounts-files.ts';
-import { externalPreferences } from './firefox-preferences.ts';
+import { type ExternalAccounts, externalPreferences } from './firefox-preferences.ts';
 
 /** What the steps name, as HTML. */
 interface Values {

@@ -1,26 +1,24 @@
-/** What commands know of a box (the single-host deployment) whose users have their accounts at another service. */
+/**
+ * The files in the data folder of a box (the single-host deployment) with external accounts. Such a box serves only
+ * Sync, and its users sign in at another accounts service, such as Mozilla's. Paths are relative to the data folder.
+ */
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import * as z from 'zod';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 
-/** The data folder's copy of that service's public keys. */
+/** A cache of the public keys with which the token server verifies the accounts service's OAuth tokens. */
 export const ACCOUNTS_KEYS_FILE = 'accounts-keys.json';
-/** The users whom the box admits. Backups include everything in `secrets`. */
+/** The list of users who may sync. It is in `secrets` because backups include that whole folder. */
 export const ALLOWED_USERS_FILE = 'secrets/allowed-users.json';
+/** The token server's signing secret. This file also records which accounts service the data folder belongs to. */
+const TOKEN_SIGNING_FILE = 'secrets/token-signing.json';
 
-/** What Firefox must know. The box serves it at its root. */
-export const externalAccountsSchema = z.object({
-  /** `mozilla`, or the URL of the accounts service. */
-  accounts: z.string(),
-  tokensUrl: z.url(),
-});
-export type ExternalAccounts = z.infer<typeof externalAccountsSchema>;
-
-/** Returns the accounts host that a data folder is bound to, or undefined if the folder has local accounts. */
+/** Returns the host of the data folder's external accounts service, or undefined if the folder records none. */
 export async function readAccountsHost(folder: string): Promise<string | undefined> {
-  const file = resolve(folder, 'secrets/token-signing.json');
-  return existsSync(file) ? (await readJsonSecret(`file:${file}`, signingSecretSchema)).accountsHost : undefined;
+  const file = resolve(folder, TOKEN_SIGNING_FILE);
+  if (!existsSync(file)) return undefined;
+  const { accountsHost } = await readJsonSecret(`file:${file}`, signingSecretSchema);
+  return accountsHost;
 }

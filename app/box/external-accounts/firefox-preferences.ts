@@ -1,8 +1,17 @@
-/** Builds the preferences that point Firefox at a box with external accounts. */
+/** Builds the preferences that point Firefox at a box (the single-host deployment) with external accounts. */
 
+import * as z from 'zod';
 import { accountPreferences, type Preferences } from '../../platform/firefox-preferences.ts';
 import { MOZILLA_ACCOUNTS } from '../options/accounts-service.ts';
-import type { ExternalAccounts } from './external-accounts-files.ts';
+
+/** The two servers that Firefox must be pointed at. The box returns this object as JSON from its root URL. */
+export const externalAccountsSchema = z.object({
+  /** `mozilla`, or the URL of the accounts service. */
+  accounts: z.string(),
+  /** The URL of the box's token server. */
+  tokensUrl: z.url(),
+});
+export type ExternalAccounts = z.infer<typeof externalAccountsSchema>;
 
 /**
  * Sets only the token server. With a custom accounts server, Firefox overwrites the usual preference with the URL that it

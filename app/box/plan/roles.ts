@@ -7,7 +7,7 @@ import { localUrlHost } from '../../platform/addresses.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
 import type { CassandraConnection } from '../cassandra/cluster.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
-import type { ExternalAccounts } from '../external-accounts/external-accounts-files.ts';
+import type { ExternalAccounts } from '../external-accounts/firefox-preferences.ts';
 import type { BoxCertificate } from '../network/certificate.ts';
 import { LOOPBACK, listenHostOf } from '../network/listening.ts';
 import { type BoxPorts, NO_PORT } from '../network/ports.ts';

@@ -9,7 +9,7 @@ import { createHttpServer, tlsFiles } from '../../platform/http-server.ts';
 import type { PortSharing } from '../../platform/main-port.ts';
 import { rootPaths } from '../../platform/path-prefix.ts';
 import { createConnectPage } from '../external-accounts/connect-page.ts';
-import type { ExternalAccounts } from '../external-accounts/external-accounts-files.ts';
+import type { ExternalAccounts } from '../external-accounts/firefox-preferences.ts';
 import { type CheckHealth, failingNames } from '../health/health.ts';
 import type { MonitoringContext } from '../health/monitoring.ts';
 import { listenHostOf } from '../network/listening.ts';
