@@ -1,8 +1,9 @@
 /**
- * Connects the Cassandra commands to a deployed environment: its planned topology, Secrets Manager credentials and EC2
- * instances.
+ * Builds the `ClusterTarget` through which commands reach the Cassandra cluster of an environment on AWS: its CQL
+ * endpoints, logins, instances and backups. In the names of AWS resources, the cluster is called `ring`.
  */
 
+import type { CqlContact } from '../../../app/cassandra/admin/cluster-plan.ts';
 import {
   type CassandraLogin,
   type CassandraRole,
@@ -28,28 +29,43 @@ import type { ClusterTarget } from './target.ts';
 import { tunnelRoute } from './tunnel-route.ts';
 
 interface EnvironmentTargetOptions {
+  /** The CQL endpoint that the operator gave with `--contact`. @default - each region's load balancer */
   readonly contact?: Endpoint | undefined;
-  /** A lost region, in which no AWS service is called. */
-  readonly awayFrom?: string;
+  /** A region that is down, in which no AWS service may be called. */
+  readonly lostRegion?: string;
 }
 
-/** @throws ClusterRefused if the environment has no cluster, or no region other than `awayFrom`; WrongAccount. */
+interface LoginRequest {
+  readonly role: CassandraRole;
+  /** After a restore, the time of the backup in epoch ms. The password of that time becomes the login's fallback. */
+  readonly backupTime: number | undefined;
+  readonly lostRegion: string | undefined;
+}
+
+/**
+ * Returns the environment's cluster, after checking that the AWS credentials belong to the environment's account.
+ * @throws ClusterRefused if the environment has no cluster, or no region other than `lostRegion`.
+ * @throws WrongAccount
+ */
 export async function environmentTarget(
   environment: Environment,
   options: EnvironmentTargetOptions,
 ): Promise<ClusterTarget> {
   const { name, account, regions } = environment;
+  const { lostRegion } = options;
   const target = createClusterTarget(environment, options);
-  const region = regions.find((candidate) => candidate.name !== options.awayFrom);
-  if (target === undefined)
-    throw new ClusterRefused(
-      `${name} has no Cassandra cluster${hasStore(environment, 'mysql') ? ': see docs/operations/aurora.md for MySQL' : ''}`,
-    );
-  if (region === undefined)
-    throw new ClusterRefused(`${options.awayFrom} is the only region of ${name}: no other region can serve without it`);
-  await requireAccount({ account, region: region.name });
-  // For an environment on AWS, a loopback address is a port forward.
-  if (!isLoopback(target.contact.host)) return target;
+  if (target === undefined) {
+    const hint = hasStore(environment, 'mysql') ? ': see docs/operations/aurora.md for MySQL' : '';
+    throw new ClusterRefused(`${name} has no Cassandra cluster${hint}`);
+  }
+  const usableRegion = regions.find((region) => region.name !== lostRegion);
+  if (usableRegion === undefined)
+    throw new ClusterRefused(`${lostRegion} is the only region of ${name}: no other region can serve without it`);
+  await requireAccount({ account, region: usableRegion.name });
+
+  // The cluster is on AWS, so a loopback address can only be the operator's SSM port forward, which must be kept open.
+  const isPortForward = isLoopback(target.contact.host);
+  if (!isPortForward) return target;
   const beforeConnect = await watchPortForward(target.contact, { clock: systemClock, warn: console.error });
   return { ...target, contact: { ...target.contact, beforeConnect } };
 }
@@ -57,27 +73,18 @@ export async function environmentTarget(
 /** Returns undefined for an environment without Cassandra. Makes no AWS calls until the target is used. */
 export function createClusterTarget(
   environment: Environment,
-  { contact, awayFrom }: EnvironmentTargetOptions,
+  options: EnvironmentTargetOptions,
 ): ClusterTarget | undefined {
   if (!hasStore(environment, 'cassandra')) return undefined;
-  // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
-  const certificateName = internalName(environment, 'ring');
   const plan = ringPlan(environment);
-  const balancer = { host: certificateName, port: CQL_PORT, certificateName };
-  const regions = servingRegions(environment).filter(({ name }) => name !== awayFrom);
-  const tunnels = regions.map(({ name }) => ({
-    ...balancer,
-    dataCentre: name,
-    route: tunnelRoute(environment, name, regions),
-  }));
-  const [preferred = balancer, ...otherContacts] = contact === undefined ? tunnels : [{ ...contact, certificateName }];
+  const { contact, otherContacts } = chooseContacts(environment, options);
   return {
     cliArguments: environment.name,
     plan,
-    contact: preferred,
+    contact,
     otherContacts,
     supportsSecurity: async () => (await import('./deployed-images.ts')).imagesSupportSecurity(environment),
-    login: (role, at) => readLogin(environment, { role, awayFrom, at }),
+    login: (role, backupTime) => readLogin(environment, { role, backupTime, lostRegion: options.lostRegion }),
     openHosts: () => openAwsHosts(environment),
     readBackups: () => readBackups(environment, plan),
     journals: new Map(servingRegions(environment).map((region) => [region.name, journalArn(environment, region)])),
@@ -85,22 +92,43 @@ export function createClusterTarget(
   };
 }
 
+/** Chooses the CQL endpoint to try first, and its fallbacks. */
+function chooseContacts(
+  environment: Environment,
+  { contact, lostRegion }: EnvironmentTargetOptions,
+): Pick<ClusterTarget, 'contact' | 'otherContacts'> {
+  const loadBalancerName = internalName(environment, 'ring');
+  // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
+  const certificateName = loadBalancerName;
+  if (contact !== undefined) return { contact: { ...contact, certificateName }, otherContacts: [] };
+
+  const loadBalancer: CqlContact = { host: loadBalancerName, port: CQL_PORT, certificateName };
+  const usableRegions = servingRegions(environment).filter(({ name }) => name !== lostRegion);
+  // Each region has a load balancer of that name. From outside the VPC, its route is an SSM tunnel.
+  const regionalContacts = usableRegions.map(({ name }) => ({
+    ...loadBalancer,
+    dataCentre: name,
+    route: tunnelRoute(environment, name, usableRegions),
+  }));
+  return { contact: regionalContacts[0] ?? loadBalancer, otherContacts: regionalContacts.slice(1) };
+}
+
+/** Reads a role's login from Secrets Manager, from a replica if the secret's own region is lost. */
 async function readLogin(
   environment: Environment,
-  { role, awayFrom, at }: { role: CassandraRole; awayFrom: string | undefined; at: number | undefined },
+  { role, backupTime, lostRegion }: LoginRequest,
 ): Promise<CassandraLogin> {
   const secret = declaredSecrets(environment).find(({ kind, shortName }) => kind === 'ring-role' && shortName === role);
   if (secret === undefined)
     throw new RangeError(`${environment.name} declares no secret for the Cassandra role ${role}`);
-  const region = [secret.region, ...secret.replicaRegions].find((candidate) => candidate !== awayFrom);
-  if (region === undefined) throw new ClusterRefused(`${secret.name} has no replica outside ${awayFrom}`);
+  const region = [secret.region, ...secret.replicaRegions].find((candidate) => candidate !== lostRegion);
+  if (region === undefined) throw new ClusterRefused(`${secret.name} has no replica outside ${lostRegion}`);
   const store = await openSecretStore();
   try {
     const regionalSecret = { ...secret, region };
-    return loginFromSecretVersions(
-      await store.read(regionalSecret, cassandraLoginSchema),
-      await store.readPrevious(regionalSecret, cassandraLoginSchema, at),
-    );
+    const current = await store.read(regionalSecret, cassandraLoginSchema);
+    const previous = await store.readPrevious(regionalSecret, cassandraLoginSchema, backupTime);
+    return loginFromSecretVersions(current, previous);
   } finally {
     store.close();
   }

@@ -10,7 +10,7 @@ export interface TargetOptions {
   readonly ring?: string | undefined;
   readonly contact?: Endpoint | undefined;
   /** A lost region, in which no AWS service is called. @default - none */
-  readonly awayFrom?: string;
+  readonly lostRegion?: string;
 }
 
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set; errors from loading it. */

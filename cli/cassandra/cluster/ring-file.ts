@@ -60,7 +60,7 @@ const SUPERVISOR_TIMEOUT_MS = 90_000;
 /** @throws ClusterRefused listing each invalid field. */
 export function ringFileTarget(
   file: string,
-  { contact, awayFrom: lostRegion }: { readonly contact: Endpoint | undefined; readonly awayFrom?: string },
+  { contact, lostRegion }: { readonly contact: Endpoint | undefined; readonly lostRegion?: string },
 ): ClusterTarget {
   const description = readRingFile(file);
   const plan = toClusterPlan(description);

@@ -65,7 +65,7 @@ export async function fenceAndPrint(
   if (reason.length > REASON_CHARACTERS_MAX) {
     throw new ClusterRefused(`--reason: got ${reason.length} characters, allowed: at most ${REASON_CHARACTERS_MAX}`);
   }
-  const target = await openTarget({ environment, ring, contact, awayFrom: request.region });
+  const target = await openTarget({ environment, ring, contact, lostRegion: request.region });
   const { plan } = target;
   assertServingRegion(request.region, plan);
   const print = (lines: Iterable<string>) => {

@@ -74,15 +74,15 @@ const NO_LOCK_WARNING =
  */
 export async function runOperation(
   environment: string | undefined,
-  options: OperationOptions & Terminal & Pick<TargetOptions, 'awayFrom'>,
+  options: OperationOptions & Terminal & Pick<TargetOptions, 'lostRegion'>,
   prepare: (cluster: ClusterContext) => Operation | Promise<Operation>,
 ): Promise<void> {
-  const { json, ring, contact, yes, dryRun, output, prompt, awayFrom: lostRegion } = options;
+  const { json, ring, contact, yes, dryRun, output, prompt, lostRegion } = options;
   const target = await openTarget({
     environment,
     ring,
     contact,
-    ...(lostRegion === undefined ? {} : { awayFrom: lostRegion }),
+    ...(lostRegion === undefined ? {} : { lostRegion }),
   });
   const { plan } = target;
   const onProgress = (progress: StepProgress) => output.log(json ? stepJson(progress) : stepText(progress));

@@ -125,7 +125,7 @@ test('--environment avoids a lost region, and the command ends its session and e
 });
 
 test('Cassandra is reached directly inside the VPC, and otherwise by a tunnel outside the lost region', async () => {
-  const { contact, otherContacts } = await environmentTarget(PROD, { awayFrom: 'us-east-1' });
+  const { contact, otherContacts } = await environmentTarget(PROD, { lostRegion: 'us-east-1' });
   cleanup.defer(Object(await contact.route?.()).close);
   expect(otherContacts).toEqual([]);
   resolveTo('10.20.40.9');

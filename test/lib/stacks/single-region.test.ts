@@ -35,7 +35,7 @@ describe('a single region', () => {
 
   test('cannot be fenced or removed', () =>
     expect(
-      environmentTarget(environmentSchema.parse(single), { contact: undefined, awayFrom: 'us-east-1' }),
+      environmentTarget(environmentSchema.parse(single), { contact: undefined, lostRegion: 'us-east-1' }),
     ).rejects.toThrow('us-east-1 is the only region of single: no other region can serve without it'));
 
   test('has no peering stack', () =>

@@ -30,7 +30,7 @@ export function removeAndPrint(
   if (node !== undefined)
     return runOperation(environment, common, (context) => planNodeRemoval(node, options, context));
   if (region !== undefined)
-    return runOperation(environment, { ...common, awayFrom: region }, (context) =>
+    return runOperation(environment, { ...common, lostRegion: region }, (context) =>
       planRegionRemoval(region, options, context),
     );
   throw new ClusterRefused('specify a node with --node, or a lost region with --region');

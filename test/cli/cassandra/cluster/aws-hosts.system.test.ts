@@ -136,7 +136,7 @@ describe('the cluster target', () => {
 
   test("reads a role's secret, using a replica if the primary region is lost", async () => {
     expect(await target.login('operator')).toEqual(OPERATOR);
-    const away = await environmentTarget(TEST, { contact: undefined, awayFrom: REGION });
+    const away = await environmentTarget(TEST, { contact: undefined, lostRegion: REGION });
     expect(await away.login('operator')).toEqual(OPERATOR);
     await expect(target.login('dbwriter')).rejects.toThrow(
       'secret picl-idp/test/ring-role/dbwriter in us-east-1 cannot be read',
