@@ -19,7 +19,7 @@ import { findDifferent, writeRows } from './import.ts';
 const SYNC_KINDS: readonly SyncKind[] = ['uids', 'collections', 'records'];
 const DIGEST_HEX_DIGITS = 32;
 
-export interface CopyOptions {
+export interface CopyContext {
   readonly source: MovableStore;
   readonly target: MovableStore;
   /** The operator's connection to the target's Sync database. */
@@ -27,9 +27,6 @@ export interface CopyOptions {
   readonly quotaMiB: number;
   readonly now: () => number;
   readonly onNotice: (text: string) => void;
-}
-
-export interface CopyContext extends CopyOptions {
   /** Reads the box's Sync data. */
   readonly syncExport: SyncExport;
 }
