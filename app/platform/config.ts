@@ -1,39 +1,41 @@
 /** Validates the environment variables of a role (a service, such as the dbwriter) against its schema. */
 
 import * as z from 'zod';
+import { nearestName } from './nearest-name.ts';
 import { NOT_SHOWN, redact } from './redact.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Some settings are missing, invalid or unknown. The message has one line per error. */
+/** Some settings are missing, invalid or unknown. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
+  /** The lines of the message, each of which describes one wrong setting. */
   readonly faults: readonly string[];
   constructor(faults: readonly string[]) {
-    super(`settings are wrong:\n${faults.map((message) => `  ${message}`).join('\n')}`);
+    super(`settings are wrong:\n${faults.map((line) => `  ${line}`).join('\n')}`);
     this.faults = faults;
   }
 }
 
-/** Settings whose values are omitted from error messages, so that a mistyped secret is not logged. */
+/**
+ * Settings whose values are omitted from error messages, so that a mistyped secret is not logged.
+ * `PASSWORD_HISTORY_DAYS` is exempt, because it is only a number.
+ */
 const SENSITIVE_NAME = /_(SECRET|PASSWORD(?!_HISTORY_DAYS)|KEY|LOGIN|MYSQL_FILE)(_|$)/;
 
 /** Settings that restrict access. An empty value gets a warning, because it may be an undefined shell variable. */
 const RESTRICTING_NAME =
   /_(NEW_USERS|HAWK_SKEW_SECONDS|CORS_ORIGIN|CONDITIONS_URL|HTTPS|SMTP_TLS|TLS_CERTIFICATE_FILE)$/;
 
-/** An unknown name counts as a typo of a known one if at most this many characters differ. */
-const TYPO_DISTANCE_MAX = 3;
-
 interface ReadOptions {
   /** The right name for each wrong one that operators are likely to guess. */
   readonly suggestions?: Readonly<Record<string, string>>;
-  /** Variables whose empty value is validated like any other. For all others, an empty value means unset. */
+  /** Variables whose empty value is passed to the schema, which can reject it, instead of counting as unset. */
   readonly validateEmpty?: readonly string[];
 }
 
 /**
- * Reads a role's settings from environment variables.
+ * Reads a role's settings from environment variables. An empty variable counts as unset.
  * @param prefix for example `DBWRITER_`. Variables without this prefix are ignored.
  * @returns a frozen object keyed by variable name.
  * @throws ConfigError that lists every invalid variable with its received and allowed values.
@@ -47,29 +49,31 @@ export function readConfig<Settings extends z.ZodType>(
   const knownNames = settingNames(settings);
   warnOfEmptyRestrictions(knownNames, environment);
 
-  const isSet = (name: string) =>
-    environment[name] === '' ? validateEmpty.includes(name) : environment[name] !== undefined;
+  const isSet = (name: string) => {
+    const value = environment[name];
+    return value === '' ? validateEmpty.includes(name) : value !== undefined;
+  };
   const givenNames = Object.keys(environment).filter((name) => name.startsWith(prefix) && isSet(name));
-  // The schema gets only known names, because zod skips the cross-field checks after an unknown one.
+  const givenKnownNames = givenNames.filter((name) => knownNames.includes(name));
   const unknownNames = givenNames.filter((name) => !knownNames.includes(name));
-  const values = Object.fromEntries(
-    givenNames.filter((name) => knownNames.includes(name)).map((name) => [name, environment[name]]),
-  );
 
+  // The schema gets only known names, because zod skips the cross-field checks after an unknown one.
+  const values = Object.fromEntries(givenKnownNames.map((name) => [name, environment[name]]));
   const parsed = settings.safeParse(values);
   if (parsed.success && unknownNames.length === 0)
     return Object.freeze(parsed.data as object) as Readonly<z.infer<Settings>>;
-  const issues = parsed.success ? [] : parsed.error.issues;
-  throw new ConfigError([
-    ...issues.map((issue) => formatIssue(issue, values)),
-    ...unknownNames.map((name) => formatUnknownSetting(name, suggestions[name] ?? nearestName(name, knownNames))),
-  ]);
+
+  const invalidLines = parsed.success ? [] : parsed.error.issues.map((issue) => formatIssue(issue, values));
+  const unknownLines = unknownNames.map((name) =>
+    formatUnknownSetting(name, suggestions[name] ?? nearestName(name, knownNames)),
+  );
+  throw new ConfigError([...invalidLines, ...unknownLines]);
 }
 
-/** Reports a cross-field validation error, given the setting's name and its allowed values. */
+/** Reports a failed cross-field check as an issue, which is zod's term for one validation error. */
 export type ReportIssue = (name: string, message: string) => void;
 
-/** Creates the error reporter for a schema's `check` callback. */
+/** Creates the reporter for a schema's `check` callback. */
 export function createIssueReporter({ value, issues }: z.core.ParsePayload): ReportIssue {
   return (name, message) => issues.push({ code: 'custom', input: value, path: [name], message });
 }
@@ -81,47 +85,37 @@ function warnOfEmptyRestrictions(names: readonly string[], environment: Environm
   }
 }
 
+/** Formats the line for a missing or invalid setting. */
 function formatIssue(issue: z.core.$ZodIssue, values: Environment): string {
   const name = String(issue.path[0] ?? 'settings');
   const value = values[name];
+  // An issue's message describes the allowed values. Some messages already have the label that is added below.
   const allowed = issue.message.replace(/^allowed: /, '');
-  if (value === undefined)
-    return issue.code === 'custom' ? `${name}: ${issue.message}` : `${name}: is missing, allowed: ${allowed}`;
+  if (value !== undefined) return formatInvalidValue(name, value, allowed);
+  // A cross-field check gives its own reason why the unset setting is needed.
+  if (issue.code === 'custom') return `${name}: ${issue.message}`;
+  return `${name}: is missing, allowed: ${allowed}`;
+}
 
+/** Formats the line for an invalid value, without revealing a secret in it. */
+function formatInvalidValue(name: string, value: string, allowed: string): string {
   const shownValue = redact(value);
   const isHidden = SENSITIVE_NAME.test(name) || shownValue === NOT_SHOWN;
   const received = isHidden ? 'a value that is not shown' : `"${shownValue}"`;
-  // The message for a list ends with `; "ENTRY" is neither`, and that entry may be the part that was redacted.
-  const shownAllowed = shownValue === value ? allowed : allowed.replace(/; ".*/s, '');
-  return `${name}: got ${received}, allowed: ${shownAllowed}`;
+  const wasRedacted = shownValue !== value;
+  return `${name}: got ${received}, allowed: ${wasRedacted ? withoutQuotedEntry(allowed) : allowed}`;
 }
 
-function formatUnknownSetting(name: string, nearest: string | undefined): string {
-  return `${name}: is no setting${nearest === undefined ? '' : `, did you mean ${nearest}?`}`;
+/** Removes the ending `; "ENTRY" ...`, in which the message for a list quotes a part of the value. */
+function withoutQuotedEntry(message: string): string {
+  return message.replace(/; ".*/s, '');
+}
+
+function formatUnknownSetting(name: string, suggestion: string | undefined): string {
+  const hint = suggestion === undefined ? '' : `, did you mean ${suggestion}?`;
+  return `${name}: is no setting${hint}`;
 }
 
 function settingNames(settings: z.ZodType): string[] {
   return settings instanceof z.ZodObject ? Object.keys(settings.shape) : [];
-}
-
-function nearestName(name: string, knownNames: readonly string[]): string | undefined {
-  const [nearest] = knownNames
-    .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
-    .filter(({ distance }) => distance <= TYPO_DISTANCE_MAX)
-    .sort((left, right) => left.distance - right.distance);
-  return nearest?.candidate;
-}
-
-/** Returns the Levenshtein distance. */
-function editDistance(left: string, right: string): number {
-  let row = Array.from({ length: right.length + 1 }, (_, index) => index);
-  for (const [leftIndex, leftCharacter] of [...left].entries()) {
-    const next = [leftIndex + 1];
-    for (const [rightIndex, rightCharacter] of [...right].entries()) {
-      const change = (row[rightIndex] ?? 0) + (leftCharacter === rightCharacter ? 0 : 1);
-      next.push(Math.min(change, (row[rightIndex + 1] ?? 0) + 1, (next[rightIndex] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[right.length] ?? 0;
 }
