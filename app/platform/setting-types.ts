@@ -38,8 +38,8 @@ export const hostname = text('a host name or an address', (value) => isHostName(
 
 export const ipv4 = text('an IPv4 address', isIPv4);
 
-/** A list of IPv4 addresses without duplicates. */
-export function addresses(max: number) {
+/** A comma-separated list of IPv4 addresses without duplicates. */
+export function ipv4List(max: number) {
   const allowed = `1 to ${max} different IPv4 addresses with commas between them`;
   return z
     .string({ error: allowed })
@@ -49,9 +49,12 @@ export function addresses(max: number) {
     });
 }
 
+/** Matches `ADDRESS` or `ADDRESS/PREFIX`. It excludes IPv6 zones (`%eth0`) and a zero-padded prefix. */
+const ADDRESS_AND_PREFIX = /^([^/%]+)(?:\/(0|[1-9]\d{0,2}))?$/;
+
 /** Whether the text is an IP address, with or without a prefix length that fits its family. */
 function isAddressRange(range: string): boolean {
-  const [, address = '', prefix = '0'] = /^([^/%]+)(?:\/(0|[1-9]\d{0,2}))?$/.exec(range) ?? [];
+  const [, address = '', prefix = '0'] = ADDRESS_AND_PREFIX.exec(range) ?? [];
   const family = isIP(address);
   return family !== 0 && Number(prefix) <= (family === 4 ? 32 : 128);
 }
@@ -66,6 +69,7 @@ export const addressRanges = z
   .check(({ value, issues }) => {
     const invalid = value.find((range) => !isAddressRange(range));
     if (invalid === undefined && value.length <= ADDRESS_RANGES_MAX) return;
+    // config.ts removes this detail, which it finds by its `; "`, if the value may contain a secret.
     const detail = invalid === undefined ? '' : `; ${JSON.stringify(invalid)} is neither`;
     issues.push({ code: 'custom', input: value, message: `${ADDRESS_RANGES_DESCRIPTION}${detail}`, continue: true });
   });
@@ -80,29 +84,37 @@ export const userJson = z.string().transform((value, { issues }) => {
   }
 });
 
-function urlSetting(allowed: string, normalize: (url: string) => string) {
-  const isHttpUrl = (url: string) => /^https?:/i.test(url) && URL.canParse(url) && !/[?#@]|\/$/.test(url);
-  return (
-    z
-      .string({ error: allowed })
-      .trim()
-      .overwrite(normalize)
-      .refine(isHttpUrl, { error: allowed })
-      .refine((url) => !isHttpUrl(url) || !hasPastedPunctuation(url), {
-        error: 'a URL without quotes or punctuation around it',
-      })
-      .refine((url) => !isHttpUrl(url) || !hasMistypedScheme(url), {
-        error: 'a URL with a single https:// or http:// before its host name',
-      })
-      // The URL parser drops or replaces these, but links and tokens would keep them.
-      .refine((url) => !/[\\\p{Cc}\p{Cf}]/u.test(url), {
-        error: 'a URL without backslashes or invisible characters',
-      })
-  );
+/** Whether the text is an http or https URL to which a path can be appended. */
+function isBaseUrl(url: string): boolean {
+  const hasHttpScheme = /^https?:/i.test(url);
+  const hasQueryFragmentOrLogin = /[?#@]/.test(url);
+  return hasHttpScheme && URL.canParse(url) && !hasQueryFragmentOrLogin && !url.endsWith('/');
+}
+
+/** The URL parser drops or replaces these characters, but links and tokens would keep them. */
+const BACKSLASH_OR_INVISIBLE = /[\\\p{Cc}\p{Cf}]/u;
+
+/** A URL setting. `normalize` is applied before the checks. */
+function urlSetting(allowed: string, normalize = (url: string) => url) {
+  // The two checks for copying mistakes skip a value that `isBaseUrl` has already rejected.
+  return z
+    .string({ error: allowed })
+    .trim()
+    .overwrite(normalize)
+    .refine(isBaseUrl, { error: allowed })
+    .refine((url) => !isBaseUrl(url) || !hasPastedPunctuation(url), {
+      error: 'a URL without quotes or punctuation around it',
+    })
+    .refine((url) => !isBaseUrl(url) || !hasMistypedScheme(url), {
+      error: 'a URL with a single https:// or http:// before its host name',
+    })
+    .refine((url) => !BACKSLASH_OR_INVISIBLE.test(url), {
+      error: 'a URL without backslashes or invisible characters',
+    });
 }
 
 /** An http or https URL with no query and no trailing slash. */
-export const httpUrl = urlSetting('an http or https URL without a query or trailing slash', String);
+export const httpUrl = urlSetting('an http or https URL without a query or trailing slash');
 
 /** Parses to an {@link httpUrl}. It tolerates the trailing slash that browsers add, and a scheme in capitals. */
 export const pastedUrl = urlSetting('an http or https URL without a query', (url) =>
@@ -118,10 +130,12 @@ export const sesConfigurationSet = text(
 export const regionName = text('a region, for example us-east-1', (value) => /^[a-z0-9-]{1,32}$/.test(value));
 
 /** An email address without a display name. */
-export const mailAddress = text(
-  'an email address',
-  (value) => /^(?!')[^\s@:(,;[]{1,64}@[a-zA-Z0-9.-]{1,190}$/.test(value) && !hasPastedPunctuation(value),
-);
+export const mailAddress = text('an email address', (value) => {
+  // The excluded characters reject `mailto:` links, address lists, and addresses in brackets.
+  const isBareAddress = /^[^\s@:(,;[]{1,64}@[a-zA-Z0-9.-]{1,190}$/.test(value);
+  // An apostrophe is valid, as in o'brien@example.com, but a leading one is a stray quote.
+  return isBareAddress && !value.startsWith("'") && !hasPastedPunctuation(value);
+});
 
 export const absolutePath = text('an absolute path', (value) => value.startsWith('/'));
 

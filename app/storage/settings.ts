@@ -9,9 +9,9 @@ import { DAY_MS } from '../platform/durations.ts';
 import { withRolePrefix } from '../platform/service-settings.ts';
 import {
   absolutePath,
-  addresses,
   fixedPort,
   integerFrom,
+  ipv4List,
   regionName,
   secretReference,
 } from '../platform/setting-types.ts';
@@ -50,7 +50,7 @@ const STORES = {
     SQLITE_FILE: absolutePath.describe('path of the SQLite database'),
   },
   cassandra: {
-    CASSANDRA_CONTACT_POINTS: addresses(CONTACT_POINTS_MAX).describe(
+    CASSANDRA_CONTACT_POINTS: ipv4List(CONTACT_POINTS_MAX).describe(
       "addresses of the region's Cassandra nodes, not of a load balancer",
     ),
     CASSANDRA_PORT: fixedPort.describe('Cassandra port for CQL over TLS'),

@@ -8,10 +8,10 @@ import { tag } from '../../host/boot/config.ts';
 import { type Environment, readConfig } from '../../platform/config.ts';
 import {
   absolutePath,
-  addresses,
   fixedPort,
   integerFrom,
   ipv4,
+  ipv4List,
   oneOf,
   regionName,
   secretReference,
@@ -52,7 +52,7 @@ export const RING_NODE_SETTINGS = z
     RING_NODE_RACK: text('a zone id, for example use1-az1', (value) => /^[a-z0-9-]{1,32}$/.test(value)).describe(
       'the Availability Zone ID, since zone names differ between accounts; it must never change',
     ),
-    RING_NODE_SEEDS: addresses(SEEDS_MAX).describe('seed node addresses; the list must be the same on every node'),
+    RING_NODE_SEEDS: ipv4List(SEEDS_MAX).describe('seed node addresses; the list must be the same on every node'),
     RING_NODE_REPLICATION_FACTOR: integerFrom(1, 5).describe('the replication factor of this data center'),
     RING_NODE_HOLDS: oneOf('everything', 'claims').describe(
       'the data that this data center stores; a witness stores only claims',
