@@ -32,11 +32,13 @@ export function serviceSettings<Role extends string>(role: Role) {
   return withRolePrefix(role, COMMON_SERVICE_SETTINGS);
 }
 
-/** Prefixes each setting name with the role. */
-export function withRolePrefix<Role extends string, Settings extends z.core.$ZodShape>(role: Role, settings: Settings) {
-  return Object.fromEntries(Object.entries(settings).map(([name, setting]) => [`${role}_${name}`, setting])) as {
-    [Name in keyof Settings & string as `${Role}_${Name}`]: Settings[Name];
-  };
+/** Checks that the TLS certificate and private key are either both set or both unset. */
+export function checkTlsFiles(role: string, settings: Readonly<Record<string, unknown>>, report: ReportIssue): void {
+  const certificate = `${role}_TLS_CERTIFICATE_FILE`;
+  const key = `${role}_TLS_PRIVATE_KEY_FILE`;
+  const hasCertificate = settings[certificate] !== undefined;
+  const hasKey = settings[key] !== undefined;
+  if (hasCertificate !== hasKey) report(certificate, `must be set together with ${key}`);
 }
 
 /** Settings for a service that calls other internal services. */
@@ -59,10 +61,8 @@ export function callSettings<Role extends string>(role: Role) {
   return withRolePrefix(role, INTERNAL_CALL_SETTINGS);
 }
 
-/** Checks that the TLS certificate and private key are either both set or both unset. */
-export function checkTlsFiles(role: string, settings: Readonly<Record<string, unknown>>, report: ReportIssue): void {
-  const certificate = `${role}_TLS_CERTIFICATE_FILE`;
-  const key = `${role}_TLS_PRIVATE_KEY_FILE`;
-  if ((settings[certificate] === undefined) !== (settings[key] === undefined))
-    report(certificate, `must be set together with ${key}`);
+/** Renames each setting from `NAME` to `ROLE_NAME`, in the result's type too. */
+export function withRolePrefix<Role extends string, Settings extends z.core.$ZodShape>(role: Role, settings: Settings) {
+  const entries = Object.entries(settings).map(([name, setting]) => [`${role}_${name}`, setting]);
+  return Object.fromEntries(entries) as { [Name in keyof Settings & string as `${Role}_${Name}`]: Settings[Name] };
 }
