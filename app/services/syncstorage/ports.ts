@@ -1,6 +1,6 @@
 /**
  * The interface between the Sync protocol and its database. Timestamps are in hundredths of a second since the epoch,
- * and are 0 for missing resources.
+ * and are 0 for missing resources. A uid names one user's storage. An account gets a new uid when its key changes.
  */
 
 import type { PasswordHistoryPage } from '../../domain/password-history/api.ts';
@@ -21,23 +21,31 @@ export interface Caller {
   /** When the token's credential was known to be valid, in ms since the epoch. */
   readonly validAt: number;
   /**
-   * The account that the token was issued to. The first account to use a uid claims it, and others are then rejected.
-   * This protects the data if the token server assigns the uid again, as it can after a restore.
-   * @default - claims nothing
+   * The account that the token was issued to. The first account to use a uid becomes its owner, and others are then
+   * rejected. This protects the data if the token server assigns the uid again, as it can after a backup is restored.
+   * @default - the uid's owner is neither set nor checked
    */
   readonly owner?: string | undefined;
   /** The token's `fxa_kid`, which changes with the account's key. A password history belongs to one such key. */
   readonly keyId?: string | undefined;
-  /** A hash of the token, which stands for its device. Undefined if the call has no token. */
+  /** A hash of the token. It identifies the calling device. Undefined if the call has no token. */
   readonly tokenId?: string | undefined;
-  /** Whether the token comes from a sign-in for the password history, which no device can get. @default false */
+  /**
+   * Whether the user signed in on the password history's web page to get the token. A syncing device cannot get such a
+   * token.
+   * @default false
+   */
   readonly isPasswordHistorySignIn?: boolean;
-  /** Applies to `record` and to the writes. @default - ignores the lease, which `deleteAll` then deletes */
+  /**
+   * The lease that the operation expects and stores. Pass it only to writes and to `UserOperations.record`.
+   * @default - the lease is neither checked nor changed, except that `deleteAll` deletes it
+   */
   readonly leaseUpdate?: LeaseUpdate | undefined;
 }
 
 /**
- * A compare-and-set of the user's lease (see lease/decide.ts), which the store treats as text. Null means no lease.
+ * A compare-and-set of the user's lease. The lease gives one device at a time the right to fill an empty storage, so
+ * that two first syncs cannot overwrite each other. The store treats it as opaque text, and null means no lease.
  * The operation throws LeaseChanged unless the lease is `expected`, and a write that succeeds stores `next`.
  */
 export interface LeaseUpdate {
@@ -83,7 +91,7 @@ export interface StoredRecord {
 export const ORDERS = ['newest', 'oldest', 'index'] as const;
 export type Order = (typeof ORDERS)[number];
 
-/** A keyset cursor: the sort value, and the record id as a tiebreaker. */
+/** A position in a sorted collection, for keyset pagination: the sort value, and the record id as a tiebreaker. */
 export type Position = readonly [value: number, id: string];
 
 /** The filter and sort order of a collection read. */
@@ -109,11 +117,14 @@ export interface Page {
   readonly records: readonly StoredRecord[];
   /** Where the next page starts. Undefined when the selection is known to have no more records. */
   readonly next: Position | undefined;
-  /** True if the store has seen a record after this page. */
+  /** True if the store has seen a record after this page. A defined `next` only means that there may be one. */
   readonly isFollowed?: boolean | undefined;
 }
 
-/** What an upload of the password history page replaces. Only the page can tell, because tombstones are encrypted. */
+/**
+ * What recovered logins overwrite: current logins, or tombstones, which are the records that mark logins as deleted.
+ * The client must say which, because both are encrypted.
+ */
 export type Replaced = 'logins' | 'tombstones';
 
 export interface Upload {
@@ -126,8 +137,9 @@ export interface Upload {
   readonly recordId?: string;
   readonly check: Precondition;
   /**
-   * Set if the password history page restores logins. `check` then covers `meta` and `crypto` too. Outside a batch, the
-   * records lose their ttl, and replaced tombstones leave no version.
+   * Set if the upload recovers logins from the password history. `check` then also covers the collections `meta` and
+   * `crypto`, which hold the list of synced data types and the encryption keys. Unless the upload is a batch, its
+   * records lose any earlier ttl, and the tombstones that they overwrite are not added to the history.
    */
   readonly restoresOver?: Replaced | undefined;
 }
@@ -188,19 +200,23 @@ export interface HistoryCaller extends Caller {
   readonly owner: string;
 }
 
-/** A keyset cursor in the password history. */
+/** A position in the password history: when a version was replaced, and its row number as a tiebreaker. */
 export type HistoryCursor = readonly [replacedAt: number, row: number];
 
-/** Unlike the other results, it has times in ms. */
+/** One page of versions. Its times are in ms since the epoch, unlike the timestamps of records. */
 export interface HistoryPage extends Omit<PasswordHistoryPage, 'nextOffset'> {
   readonly next: HistoryCursor | undefined;
 }
 
-/** These run as the user's tasks, and are durable on return. Erasure and the switch apply to all the owner's uids. */
+/**
+ * What users can do with their password history, which keeps the earlier versions of changed and deleted logins. As
+ * with `UserOperations`, each user's tasks must run one at a time, and writes are durable on return.
+ */
 export interface PasswordHistoryOperations {
   page(caller: HistoryCaller, after: HistoryCursor | undefined): Task<HistoryPage>;
+  /** Erases the history of all the account's uids. */
   erase(caller: HistoryCaller): Task;
-  /** Turning the history off also erases it. */
+  /** Turns the history on or off for all the account's uids. Turning it off also erases it. */
   setEnabled(caller: HistoryCaller, isEnabled: boolean): Task;
 }
 
@@ -209,12 +225,12 @@ export interface AdminOperations {
   usageOf(uid: number): Promise<Usage['collections']>;
   /**
    * The time of the user's newest record, or 0. It ignores `meta` and `crypto` and the user's own last-modified time,
-   * because a restore advances those.
+   * because restoring a backup advances those.
    */
   lastUploadOf(uid: number): Promise<number>;
   /** Also erases the password history. */
   deleteData(uid: number): Promise<void>;
-  /** Deletes the password history's off switch of a deleted account. */
+  /** Deletes what `PasswordHistoryOperations.setEnabled` has stored for an account that is now deleted. */
   forgetAccount?(owner: string): Promise<void>;
   ownerOf(uid: number): Promise<string | null>;
   /** Lists the owner's uids that have data, at most `OWNED_UIDS_MAX`. */
@@ -235,7 +251,7 @@ export interface RecordStore {
   readonly admin: AdminOperations;
   /** Undefined unless the store records a password history. */
   readonly passwordHistory?: PasswordHistoryOperations | undefined;
-  /** This node's former URLs, followed by its current URL. */
+  /** The URLs of this storage node: its former ones, followed by the current one. */
   readonly addresses: readonly string[];
   /** The per-user quota, or undefined for no limit. */
   readonly quotaBytes: number | undefined;
