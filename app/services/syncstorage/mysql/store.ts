@@ -15,8 +15,9 @@ import { type Context, query } from './database.ts';
 import { createPageReader } from './lists.ts';
 import { createReader } from './reader.ts';
 import { assertRecordsDatabase } from './schema.ts';
+import { createUploadProbe } from './upload-probe.ts';
 import { createWriteSlots, ROW_LOCK_WAIT_SECONDS } from './write-slots.ts';
-import { createUploadProbe, createWriter } from './writer.ts';
+import { createWriter } from './writer.ts';
 
 /** `unix_timestamp(now(2))` is ambiguous when daylight saving time ends in the server's time zone. */
 const DATABASE_CLOCK = "(timestampdiff(microsecond, '1970-01-01', utc_timestamp(2)) div 10000)";
