@@ -16,7 +16,7 @@ const FREE_BYTES_MIN = 8 * MIB;
 /** The minimum interval between test writes. It limits the fsync calls that anonymous callers can trigger. */
 const PROBE_EVERY_MS = 5000;
 
-interface StorageHealth {
+export interface StorageHealth {
   /**
    * @returns whether it made a test write, which the caller must flush
    * @throws an error whose `publicReason` says why uploads would fail

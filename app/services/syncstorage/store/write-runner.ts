@@ -11,7 +11,7 @@ interface Dependencies {
   readonly writeLock: WriteLock;
 }
 
-interface WriteRunner {
+export interface WriteRunner {
   /** Runs a write that is safe to repeat. */
   run<Value>(write: () => Value | Promise<Value>): Promise<Value>;
   wrap(users: UserOperations): UserOperations;
