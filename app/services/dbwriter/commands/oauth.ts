@@ -20,9 +20,9 @@ import { auditAccount } from '../command-audit.ts';
 import { type CommandContext, sendNotice } from './context.ts';
 import { makeRoomForGrant } from './credential-limits.ts';
 import { moveInheritedDevice } from './inherited-device.ts';
+import { describeDevice } from './new-device-notice.ts';
 import { issueAuthorizationCode, issueRefreshToken, issueSession } from './new-tokens.ts';
 import { authenticateSession } from './proofs.ts';
-import { describeDevice } from './sessions.ts';
 import { revoke, revokeIssuedForCode, signOutOthers, signOutTarget } from './sign-out.ts';
 
 type OauthCommands = Pick<

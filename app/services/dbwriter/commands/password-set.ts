@@ -15,11 +15,11 @@ import { passwordEvent, verificationEvents } from './account-events.ts';
 import { type AccountSecrets, decryptSecrets, encryptSecrets, rejectWeakVerifier } from './account-secrets.ts';
 import { type CommandContext, CommandRefused, type Notices, withNotices } from './context.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
+import { notifyOfNewDevice } from './new-device-notice.ts';
 import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
 import { authorizeReset, markRecoveryKeyUsed, removeUsedRecoveryKey, tryRemoveRecoveryKey } from './recovery-key.ts';
 import { authorizePasswordAction, findSecurityRejection, isRecentSignIn } from './security-record.ts';
-import { notifyOfNewDevice } from './sessions.ts';
 import { matchingSpelling } from './spellings.ts';
 
 const KEY_BYTES = 32;

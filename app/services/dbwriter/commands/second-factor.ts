@@ -26,7 +26,7 @@ import { readAccountWithSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateOneTimeToken, authenticateSignIn } from './proofs.ts';
 import { changeSetting, requireAllRegions, type SecurityUpdate, updateOwnSecurity } from './security-record.ts';
-import { completePendingSession } from './sessions.ts';
+import { completePendingSession } from './sign-in.ts';
 
 /** @see RFC 4226, 4 */
 const SECRET_BYTES = 20;
