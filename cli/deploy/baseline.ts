@@ -3,8 +3,8 @@
 import { servingRegionsIn } from '../plan/plan.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodesIn } from '../topology/stores.ts';
-import { fingerprintOf, haveSameRelease } from './archive.ts';
 import type { Context } from './context.ts';
+import { fingerprintOf, haveSameRelease } from './fingerprint.ts';
 import { type Health, isSelectedForSmokeTest, readHealth, withoutFailoverAlarms } from './health.ts';
 import { type Archive, isReplacingRelease, type Rollout } from './record.ts';
 import type { Survey } from './survey.ts';

@@ -23,10 +23,11 @@ import {
   readAccountState,
   recordedSchema,
 } from './account-state.ts';
-import { deployedVersion, fingerprintOf, haveSameRelease, RELEASE_LAYERS, writeAssembly } from './archive.ts';
+import { deployedVersion } from './archive.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, listMessage, type Outcome } from './context.ts';
 import { notChecked } from './existing-user.ts';
+import { fingerprintOf, haveSameRelease, RELEASE_LAYERS } from './fingerprint.ts';
 import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
 import { ROUTER_BOOT_MS } from './log-routers.ts';
 import {
@@ -41,6 +42,7 @@ import { planRollback, type RollbackPlan } from './rollback-plan.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
 import { cancelUpdate, deployStacks, makeDeployable } from './stack-operations.ts';
 import { readSyncFacts } from './sync-state.ts';
+import { writeAssembly } from './write-assembly.ts';
 
 const REQUESTED = 'an operator ran --rollback';
 

@@ -6,8 +6,9 @@ import type { PlanInput } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { type AccountState, type ObservedSchema, observeSchema, recordedSchema } from './account-state.ts';
-import { haveSameRelease, inferSchemaVersion } from './archive.ts';
+import { inferSchemaVersion } from './archive.ts';
 import { type Context, DeployRefused } from './context.ts';
+import { haveSameRelease } from './fingerprint.ts';
 import { haveSameImages } from './record.ts';
 import { isMigrated, pendingMigrations, type SchemaState } from './schema.ts';
 

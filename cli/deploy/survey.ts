@@ -14,10 +14,11 @@ import { followUp, type PlanInput, type Step } from '../plan/step.ts';
 import { refusalsIn } from '../review/refused.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import type { AccountState } from './account-state.ts';
-import { archiveOfDeployed, haveSameRelease } from './archive.ts';
+import { archiveOfDeployed } from './archive.ts';
 import type { Context } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
 import { requireTags } from './environment-stacks.ts';
+import { haveSameRelease } from './fingerprint.ts';
 import {
   type Archive,
   type DeployRecord,

@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from '@jest/globals';
 import type { AccountState } from '../../../cli/deploy/account-state.ts';
-import { fingerprintOf } from '../../../cli/deploy/archive.ts';
 import { readBaselines } from '../../../cli/deploy/baseline.ts';
 import type { Context } from '../../../cli/deploy/context.ts';
 import { prepareExistingUser } from '../../../cli/deploy/existing-user.ts';
+import { fingerprintOf } from '../../../cli/deploy/fingerprint.ts';
 import { rollbackObstacles } from '../../../cli/deploy/objections.ts';
 import type { DeployRecord } from '../../../cli/deploy/record.ts';
 import { planRollback } from '../../../cli/deploy/rollback-plan.ts';

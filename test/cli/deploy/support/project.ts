@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { hashOf } from '../../../../cli/deploy/archive.ts';
+import { hashOf } from '../../../../cli/deploy/fingerprint.ts';
 import { afterMigrations, type SchemaState, type Store } from '../../../../cli/deploy/schema.ts';
 import { git } from '../../../../cli/project/git.ts';
 import { asObject } from '../../../../cli/topology/assembly.ts';
