@@ -3,10 +3,12 @@
 import { servingRegionsIn } from '../plan/plan.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodesIn } from '../topology/stores.ts';
+import { withoutFailoverAlarms } from './alarms.ts';
 import type { Context } from './context.ts';
 import { fingerprintOf, haveSameRelease } from './fingerprint.ts';
-import { type Health, isSelectedForSmokeTest, readHealth, withoutFailoverAlarms } from './health.ts';
+import { type Health, readHealth } from './health.ts';
 import { type Archive, isReplacingRelease, type Rollout } from './record.ts';
+import { isSelectedForSmokeTest } from './repeat-smoke-test.ts';
 import type { Survey } from './survey.ts';
 
 /** Covers the regions that serve already, and that the deploy will test. */

@@ -12,7 +12,6 @@ import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
 import { isInProgress } from './deployed-stacks.ts';
 import { fingerprintOf } from './fingerprint.ts';
-import { reportUnchanged } from './health.ts';
 import { findObjections, findTimingObjections, rollbackObstacles } from './objections.ts';
 import { checkAccount, findManualTasks } from './prerequisites.ts';
 import { planAndRollBack } from './rollback.ts';
@@ -21,6 +20,7 @@ import { followUpNotes, rollOut } from './rollout.ts';
 import { readSources, type Sources, uncommittedBakeFiles, writeSnapshots } from './sources.ts';
 import { deployStacks, ignoredTagWarnings, makeDeployable } from './stack-operations.ts';
 import { type Survey, surveyAccount } from './survey.ts';
+import { reportUnchanged } from './unchanged.ts';
 
 export async function deploy(context: Context, state: AccountState): Promise<Outcome> {
   const { options, reporter } = context;

@@ -19,8 +19,8 @@ import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodesIn } from '../topology/stores.ts';
 import { runsRelease } from './baseline.ts';
 import { type Context, DeployRefused } from './context.ts';
-import { isSelectedForSmokeTest, RETRY_MS, SMOKE_ATTEMPTS } from './health.ts';
 import type { Rollout } from './record.ts';
+import { isSelectedForSmokeTest, RETRY_MS, SMOKE_ATTEMPTS } from './repeat-smoke-test.ts';
 import type { Survey } from './survey.ts';
 
 /** The name for `--skip-check`. */

@@ -1,12 +1,16 @@
-/** Reads the health of a region's log routers. CloudFormation replaces them without waiting for their health checks. */
+/**
+ * Checks a region's log routers, the instances that receive the services' logs and metrics. CloudFormation replaces
+ * them without waiting for their health checks.
+ */
 
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { poll } from '../../app/platform/waiting.ts';
 import { stackName } from '../../lib/names.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';
-import type { Context } from './context.ts';
+import { BadRelease, type Context } from './context.ts';
 import { readResources, readStacks } from './deployed-stacks.ts';
 
 const POLL_MS = 10_000;
@@ -14,16 +18,66 @@ const POLL_MS = 10_000;
 export const ROUTER_BOOT_MS = 5 * 60_000;
 
 /**
- * Counts the routers that are missing or not healthy. A box has none.
- * @param options.tolerated the count at which the wait ends early.
+ * Expects all routers to be healthy, and waits up to `waitMs` for that.
+ * @returns one message if some are not. Otherwise, or if their health cannot be read, the list is empty.
  */
-export async function countUnhealthyRouters(
+export async function findRouterFailures(
+  context: Context,
+  region: string,
+  { waitMs = 0 } = {},
+): Promise<readonly string[]> {
+  const unhealthy = await tryCountUnhealthyRouters(context, region, { waitMs });
+  return unhealthy ? [`${region}: ${describeUnhealthyRouters(unhealthy)}`] : [];
+}
+
+/**
+ * Waits for new routers to boot, and compares their health with that before the deploy.
+ * @param unhealthyBefore undefined if it could not be read. Nothing is checked then.
+ * @throws BadRelease if more routers are unhealthy than before.
+ */
+export async function requireNoRouterRegression(
+  context: Context,
+  region: string,
+  unhealthyBefore: number | undefined,
+): Promise<void> {
+  if (unhealthyBefore === undefined) return;
+  const options = { tolerated: unhealthyBefore, waitMs: ROUTER_BOOT_MS };
+  const unhealthy = await countUnhealthyRouters(context, region, options);
+  if (unhealthy > unhealthyBefore) throw new BadRelease(`${describeUnhealthyRouters(unhealthy)} in ${region}`);
+}
+
+export function describeUnhealthyRouters(count: number): string {
+  return count === 1 ? '1 log router is not healthy' : `${count} log routers are not healthy`;
+}
+
+/**
+ * Like `countUnhealthyRouters`, but logs a warning and returns undefined on an error. The count needs
+ * `elasticloadbalancing:DescribeTargetHealth`, which an IAM role from an earlier version of this package may lack.
+ */
+export async function tryCountUnhealthyRouters(
+  context: Context,
+  region: string,
+  { waitMs = 0 } = {},
+): Promise<number | undefined> {
+  try {
+    return await countUnhealthyRouters(context, region, { waitMs });
+  } catch (error) {
+    context.reporter.log(`warning: cannot check the log routers: ${explain(error)}`);
+    return undefined;
+  }
+}
+
+/**
+ * Counts the routers that are missing or not healthy. It waits up to `waitMs` for that count to drop to `tolerated`. A
+ * box (an environment on a single instance) has no routers.
+ */
+async function countUnhealthyRouters(
   { environment, services: { clock }, reporter }: Context,
   region: string,
   { tolerated = 0, waitMs = 0 } = {},
 ): Promise<number> {
   const [logs] = await readStacks(region, (name) => name === stackName(environment, { name: region }, 'logs'));
-  // The routers of an image without that service get no settings, and stay idle.
+  // If the image predates the log router service, the template has no settings for it, and the instances stay idle.
   if (logs === undefined || !JSON.stringify(logs.template).includes('LOG_ROUTER_PORT')) return 0;
   const expected = resourcesOf([logs], AUTO_SCALING_GROUP).length;
   const [targetGroup] = await readResources(logs, 'AWS::ElasticLoadBalancingV2::TargetGroup');

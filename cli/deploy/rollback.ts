@@ -28,8 +28,8 @@ import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, listMessage, type Outcome } from './context.ts';
 import { notChecked } from './existing-user.ts';
 import { fingerprintOf, haveSameRelease, RELEASE_LAYERS } from './fingerprint.ts';
-import { checkRouters, isSelectedForSmokeTest, reportUnchanged, verifyRegion } from './health.ts';
-import { ROUTER_BOOT_MS } from './log-routers.ts';
+import { verifyRegion } from './health.ts';
+import { findRouterFailures, ROUTER_BOOT_MS } from './log-routers.ts';
 import {
   type Archive,
   type DeployRecord,
@@ -38,10 +38,12 @@ import {
   rolloutWithoutRelease,
   serviceImagesOf,
 } from './record.ts';
+import { isSelectedForSmokeTest } from './repeat-smoke-test.ts';
 import { planRollback, type RollbackPlan } from './rollback-plan.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
 import { cancelUpdate, deployStacks, makeDeployable } from './stack-operations.ts';
 import { readSyncFacts } from './sync-state.ts';
+import { reportUnchanged } from './unchanged.ts';
 import { writeAssembly } from './write-assembly.ts';
 
 const REQUESTED = 'an operator ran --rollback';
@@ -191,7 +193,7 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
       failures.push(...(await verifyRegion(context, region)));
       // The rollback is not expected to repair log routers that were unhealthy before the deploy.
       const wereAllRoutersHealthy = rollout.baseline[region]?.unhealthyRouters === 0;
-      if (wereAllRoutersHealthy) failures.push(...(await checkRouters(context, region, ROUTER_BOOT_MS)));
+      if (wereAllRoutersHealthy) failures.push(...(await findRouterFailures(context, region, { waitMs: ROUTER_BOOT_MS })));
     }
     if (failures.length > 0)
       throw new Error(`the previous release is restored, but it fails the smoke test: ${failures.join('; ')}`);

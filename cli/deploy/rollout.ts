@@ -14,9 +14,10 @@ import { findStacks } from './environment-stacks.ts';
 import { prepareExistingUser } from './existing-user.ts';
 import { deleteStack } from './failed-creation.ts';
 import { fingerprintOf } from './fingerprint.ts';
-import { BOOT_TIMEOUT_MS, checkRouters, type Health, isSelectedForSmokeTest, verifyRegion } from './health.ts';
-import { ROUTER_BOOT_MS } from './log-routers.ts';
+import { type Health, verifyRegion } from './health.ts';
+import { findRouterFailures, ROUTER_BOOT_MS } from './log-routers.ts';
 import { dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
+import { BOOT_TIMEOUT_MS, isSelectedForSmokeTest } from './repeat-smoke-test.ts';
 import { rollBack } from './rollback.ts';
 import { afterMigrations, fullyMigrated } from './schema.ts';
 import { versionOf } from './source-version.ts';
@@ -99,7 +100,7 @@ async function runVerifyStep(
   const smokeTestFailures = await verifyRegion(context, region, baselineForRollback);
   // In a region with a baseline, the `verify` step has compared the log routers with it. In any other region, all log
   // routers must become healthy.
-  const routerFailures = baseline === undefined ? await checkRouters(context, region, ROUTER_BOOT_MS) : [];
+  const routerFailures = baseline === undefined ? await findRouterFailures(context, region, { waitMs: ROUTER_BOOT_MS }) : [];
   return [...smokeTestFailures, ...routerFailures];
 }
 

@@ -1,8 +1,9 @@
 /** Tests which smoke test results count against a release. */
 
 import { expect, jest, test } from '@jest/globals';
+import { alarmsToWatch, SERVICE_HEALTH_ALARM } from '../../../cli/deploy/alarms.ts';
 import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
-import { alarmsToWatch, readHealth, SERVICE_HEALTH_ALARM, verifyRegion } from '../../../cli/deploy/health.ts';
+import { readHealth, verifyRegion } from '../../../cli/deploy/health.ts';
 import { isStalled } from '../../../cli/deploy/instance-refreshes.ts';
 import { WATCH_MINUTES } from '../../../cli/plan/step.ts';
 import type { SmokeCheck } from '../../../cli/smoke-test/smoke-test.ts';
