@@ -14,7 +14,7 @@ import { isInProgress } from './deployed-stacks.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import { findObjections, findTimingObjections, rollbackObstacles } from './objections.ts';
 import { checkAccount, findManualTasks } from './prerequisites.ts';
-import { planAndRollBack } from './rollback.ts';
+import { planAndRollBack } from './rollback-command.ts';
 import { nodesUnknownTo } from './rollback-plan.ts';
 import { followUpNotes, rollOut } from './rollout.ts';
 import { readSources, type Sources, uncommittedBakeFiles, writeSnapshots } from './sources.ts';

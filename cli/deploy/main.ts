@@ -24,7 +24,7 @@ import { acquireLock, type Lock } from './lock.ts';
 import { NIGHTLY_DELETION_CHECK } from './objections.ts';
 import { ACCOUNT_CHECK_NAMES } from './prerequisites.ts';
 import { createReporter } from './report.ts';
-import { planAndRollBack } from './rollback.ts';
+import { planAndRollBack } from './rollback-command.ts';
 import { readSchema } from './schema.ts';
 import { uncommittedBakeFiles } from './sources.ts';
 import { listRegisteredNodes } from './sync-state.ts';
