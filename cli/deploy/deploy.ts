@@ -16,7 +16,7 @@ import { findObjections, findTimingObjections, rollbackObstacles } from './objec
 import { checkAccount, findManualTasks } from './prerequisites.ts';
 import { planAndRollBack } from './rollback-command.ts';
 import { nodesUnknownTo } from './rollback-plan.ts';
-import { followUpNotes, rollOut } from './rollout.ts';
+import { followUpNotes, runRollout } from './rollout.ts';
 import { readSources, type Sources, uncommittedBakeFiles, writeSnapshots } from './sources.ts';
 import { deployStacks, ignoredTagWarnings, makeDeployable } from './stack-operations.ts';
 import { type Survey, surveyAccount } from './survey.ts';
@@ -54,7 +54,7 @@ export async function deploy(context: Context, state: AccountState): Promise<Out
   // Failed stacks are cleared first, because the account checks would report their remains as name conflicts.
   for (const stack of survey.failed) await reporter.step(`clear ${stack.name}`, () => makeDeployable(context, stack));
   for (const step of stepsOfKind(survey.steps, 'doctor')) await prepare(context, survey, step);
-  return rollOut(context, survey);
+  return runRollout(context, survey);
 }
 
 /**
