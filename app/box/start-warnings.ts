@@ -130,7 +130,7 @@ function storageWarnings(config: BoxConfig, state: StartupState): readonly strin
   const hasRemoteUsers = ![publicUrl, tokenEndpoint].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
   const fix = storageBefore.hasRecords
     ? 'stop that program and restart the box, which holds the data'
-    : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage server';
+    : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage node';
   const warnings: string[] = [];
   if (isStoragePortTaken)
     warnings.push(
@@ -148,7 +148,7 @@ function lostDataWarnings({ ports, storageBefore, storageNode }: StartupState): 
   const hasUsers = (storageBefore.usersByNode.get(DEFAULT_STORAGE_NODE) ?? 0) > 0;
   if (!isTakenOver || !hasUsers) return [];
   return [
-    `BOX_STORAGE_NODE: is missing, but users have stored data at ${DEFAULT_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE}`,
+    `BOX_STORAGE_NODE: is missing, but users have stored data at ${DEFAULT_STORAGE_NODE}, where a new storage service is now listening; if your own storage node has the data, start it first, then start the box with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE}`,
   ];
 }
 

@@ -1,4 +1,4 @@
-/** Tests what `cost` and `doctor` say about two Sync nodes. */
+/** Tests what `cost` and `doctor` say about two storage nodes. */
 
 import { expect, test } from '@jest/globals';
 import { type EnvironmentCost, priceEnvironment } from '../../cli/cost/price-environment.ts';

@@ -31,7 +31,7 @@ const CANARY_ENCRYPTION_CONTEXT = 'box:keyring-check';
 interface CheckOptions {
   readonly store: 'sqlite' | 'cassandra' | 'mysql';
   readonly keyring: SealingKeyring;
-  /** Whether the Sync records database is in use. False if an external storage server replaces the built-in service. */
+  /** Whether the Sync records database is in use. False if an external storage node replaces the built-in service. */
   readonly needsRecords: boolean;
 }
 

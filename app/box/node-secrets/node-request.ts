@@ -27,7 +27,7 @@ export interface NodeRequest {
 }
 
 /**
- * @returns the response status, and whether the response came from a storage server.
+ * @returns the response status, and whether the response came from a storage node.
  * @throws Error on a connection failure or timeout
  */
 export async function requestStorageNode({
@@ -60,7 +60,7 @@ export async function requestStorageNode({
     signal: AbortSignal.timeout(timeoutMs),
   });
   await body.dump();
-  // Every storage server response has this header. The status is not enough, because a proxy whose backend is missing
+  // Every storage node response has this header. The status is not enough, because a proxy whose backend is missing
   // may return 404 or 200 for any request.
   return { status: statusCode, isStorage: headers['x-weave-timestamp'] !== undefined };
 }

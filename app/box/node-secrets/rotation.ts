@@ -62,7 +62,7 @@ export async function probeNode(
     });
     if (status === 401) return { text: 'it does not accept the new secret yet (401)', isRefusal: true };
     if (status !== 200) return inconclusive(`it responded with ${status}`);
-    return isStorage ? undefined : inconclusive('the response did not come from a storage server');
+    return isStorage ? undefined : inconclusive('the response did not come from a storage node');
   } catch (error) {
     // If the host name resolves to several IP addresses, the error has a code but no message.
     const { message, code } = error as NodeJS.ErrnoException;

@@ -12,7 +12,7 @@ import { LOOPBACK, usesOwnPort } from '../network/listening.ts';
 import { NO_PORT, type RequestedPort } from '../network/ports.ts';
 import type { BoxConfig } from '../options/config.ts';
 
-/** The default port of storage servers. A development box directs its users to it. */
+/** The default port of storage nodes. A development box directs its users to it. */
 const DEFAULT_STORAGE_PORT = 8000;
 export const DEFAULT_STORAGE_NODE = loopbackUrl(DEFAULT_STORAGE_PORT);
 
@@ -63,7 +63,7 @@ function developmentPort(config: BoxConfig, { nodeSecrets, addresses, hasRecords
   const usedDefaultNode = nodeSecrets.kind === 'listed' && DEFAULT_STORAGE_NODE in nodeSecrets.nodes;
   if (lastUsedPort === undefined && usesRandomPorts && !usedDefaultNode) return 0;
   const port = lastUsedPort ?? DEFAULT_STORAGE_PORT;
-  // With BOX_URL, users are sent to the port only if another storage server there may already have their data.
+  // With BOX_URL, users are sent to the port only if another storage node there may already have their data.
   const isAdvertised = config.BOX_URL === undefined || (usedDefaultNode && !hasRecords);
   return isAdvertised ? { ifFree: port } : { preferred: port };
 }

@@ -140,5 +140,5 @@ async function deleteData(
   } as const;
   const { status, isStorage } = await requestStorageNode(request);
   if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);
-  if (!isStorage) throw new Error(`the ${status} response did not come from a storage server`);
+  if (!isStorage) throw new Error(`the ${status} response did not come from a storage node`);
 }

@@ -135,7 +135,7 @@ export function operatorNotes(summary: BackupSummary): string[] {
     notes.push('It has no accounts: they are in MySQL, which needs its own backup. See docs/reference/mysql.md.');
   if (!hasRecords && syncUsers > 0)
     notes.push(
-      `It has no ${RECORDS_FILE}, and so no Sync data. Users whose data is on other storage servers: ${syncUsers}.`,
+      `It has no ${RECORDS_FILE}, and so no Sync data. Users whose data is on other storage nodes: ${syncUsers}.`,
     );
   return notes;
 }

@@ -105,7 +105,7 @@ async function stageSigningSecret(options: SecretsOptions): Promise<Omit<StagedS
       `it has no usable ${SIGNING_SECRET}, which names its accounts service: create one in ${folder} as docs/reference/data-files.md says`,
     );
   await writeJson(join(staging, SIGNING_SECRET), createSigningSecret());
-  const warning = `The backup has no usable ${SIGNING_SECRET}: other storage servers need new secrets.`;
+  const warning = `The backup has no usable ${SIGNING_SECRET}: other storage nodes need new secrets.`;
   return { oldNodeSecrets: [], warnings: [warning] };
 }
 

@@ -4,7 +4,7 @@
  */
 
 /**
- * The lower bound is the number of seconds since this date. MySQL-backed storage servers accept only uids below 2^31,
+ * The lower bound is the number of seconds since this date. MySQL-backed storage nodes accept only uids below 2^31,
  * which the bound reaches in 2094.
  */
 const UID_EPOCH_MS = Date.UTC(2026, 0, 1);
@@ -13,7 +13,7 @@ const UID_GAP = 10_000_000;
 const UID_LIMIT = 2 ** 31;
 
 /**
- * Returns the minimum uid for a new user. Storage servers key data by uid, so reusing one would expose another user's
+ * Returns the minimum uid for a new user. Storage nodes key data by uid, so reusing one would expose another user's
  * data. The result exceeds all earlier uids as long as fewer than one per second is allocated on average.
  * @param now ms since the epoch
  */

@@ -57,7 +57,7 @@ export const DBWRITER_SETTINGS = z
       .describe('sync-1.5 storage node to register at startup if it is not registered yet'),
     DBWRITER_STORAGE_URL: httpUrl
       .optional()
-      .describe('URL at which our storage service takes calls from dbwriters; unset for other storage servers'),
+      .describe('URL at which our storage service takes calls from dbwriters; unset for other storage nodes'),
     DBWRITER_STORAGE_URLS: storageUrls
       .optional()
       .describe(

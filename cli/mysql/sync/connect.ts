@@ -30,7 +30,7 @@ export function selectSyncNodes(environment: Environment, region?: string): read
   const [first, ...others] = nodes.filter((node) => region === undefined || node.region.name === region);
   if (first !== undefined) return [first, ...others];
   const allowed = nodes.map((node) => node.region.name).join(', ');
-  throw new Error(`${name} has no Sync node in the region ${region}, allowed: ${allowed}`);
+  throw new Error(`${name} has no storage node in the region ${region}, allowed: ${allowed}`);
 }
 
 /**

@@ -35,7 +35,7 @@ export async function evacuateAndPrint(
   const [lost] = selectSyncNodes(environment, from);
   const survivor = otherSyncNode(environment, lost);
   if (survivor === undefined)
-    throw new Error(`${name} has only one Sync node: see "Replace a lost Sync region" in docs/runbook.md`);
+    throw new Error(`${name} has only one storage node: see "Replace a lost Sync region" in docs/runbook.md`);
   const region = survivor.region.name;
   await requireAccount({ account, region });
   if (servingStore(environment) === 'mysql') await requireWriterIn(environment, region);

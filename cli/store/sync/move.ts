@@ -2,7 +2,7 @@
  * The Sync steps of `picl-idp store move`, which moves accounts from a source store to a target store. These steps run
  * if the target has its own Sync storage. If the source is a box (the single-host deployment), they copy its Sync data.
  *
- * A *node* is a Sync storage server, identified by its URL. A *placement* assigns a user to a node under a numeric *uid*,
+ * A *node* is a storage node, identified by its URL. A *placement* assigns a user to a node under a numeric *uid*,
  * which keys the user's data there. The *marker* is the record in which the target stores the state of the move.
  */
 

@@ -134,7 +134,7 @@ test(
     const secrets = second.secrets.splice(0);
     expect(await operateJson('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
     second.secrets.push(...secrets);
-    // Simulate a proxy without its backend, then a storage server that has no data for the user.
+    // Simulate a proxy without its backend, then a storage node that has no data for the user.
     for (const status of [404, 200]) {
       secondResponse = { status, body: '' };
       expect(await operateJson('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });

@@ -59,7 +59,7 @@ test('the old secret stays active until the node accepts the new one', async () 
 });
 
 test.each([
-  [{ status: 200, body: '' }, 'the response did not come from a storage server'],
+  [{ status: 200, body: '' }, 'the response did not come from a storage node'],
   [{ status: 503, body: '' }, 'it responded with 503'],
 ])('the response %j does not activate the secret', async (response, reason) => {
   const { known } = await secrets();

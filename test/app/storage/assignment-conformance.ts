@@ -71,7 +71,7 @@ export function describeAssignments(
       expect(assigned).toMatchObject({ ...claims(10), hasNode: true, oldClientStates: [] });
       expect(nodes).toContain(assigned.node);
       expect(assigned.uid).toBeGreaterThan(0);
-      // Storage servers on MySQL do not support larger uids.
+      // Storage nodes on MySQL do not support larger uids.
       expect(assigned.uid).toBeLessThan(2 ** 31);
       expect(await known(user)).toEqual(assigned);
     });

@@ -158,7 +158,7 @@ test('reports health checks that were left inverted', async () => {
   ]);
 });
 
-test("reports a Sync node's inverted health check", async () => {
+test("reports a storage node's inverted health check", async () => {
   const healthCheckConfig = { type: 'HTTPS', fullyQualifiedDomainName: 'direct.example.org' };
   const [sync] = stacksWith({
     'prod-us-west-2-sync': (stack) => void new CfnHealthCheck(stack, 'Node', { healthCheckConfig }),

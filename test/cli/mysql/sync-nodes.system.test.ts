@@ -1,5 +1,5 @@
 /**
- * Runs the commands for two Sync nodes in order, against moto, two MySQL servers, two storage processes and a box's
+ * Runs the commands for two storage nodes in order, against moto, two MySQL servers, two storage processes and a box's
  * dbwriter. Loopback connections replace the SSM sessions and the load balancers.
  */
 
@@ -164,7 +164,7 @@ test('sync init covers one node or all, and doctor checks each', async () => {
 
 test('an evacuation is refused with one node, the wrong region, no writer or no confirmation', async () => {
   lost = EAST;
-  await expect(evacuate(fixtureEnvironment('prod'), EAST.region)).rejects.toThrow('prod has only one Sync node');
+  await expect(evacuate(fixtureEnvironment('prod'), EAST.region)).rejects.toThrow('prod has only one storage node');
   await expect(evacuate(PROD, WEST.region)).rejects.toThrow('us-east-1 is down');
   await expect(evacuate(ON_MYSQL, EAST.region)).rejects.toThrow('region promote us-west-2 --environment prod');
   cleanup.adopt(process.stdin.isTTY, (isTTY) => void Object.assign(process.stdin, { isTTY }));

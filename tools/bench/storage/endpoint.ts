@@ -1,4 +1,4 @@
-/** Signs benchmark requests for the users of a Sync storage server. */
+/** Signs benchmark requests for the users of a storage node. */
 
 import { createTokenSigner } from '../../../app/domain/assignments/service-token.ts';
 import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';

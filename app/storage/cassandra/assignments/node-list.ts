@@ -1,5 +1,5 @@
 /**
- * Caches each service's list of Sync storage servers (nodes). Users can still be assigned to a removed node until the
+ * Caches each service's list of storage nodes. Users can still be assigned to a removed node until the
  * cache expires.
  */
 

@@ -87,7 +87,7 @@ test('a move that was killed after its first steps is completed under a third na
   expect(user).toMatchObject({ uid, node: SECOND, hasNode: true });
 });
 
-test('a former address can be given to another storage server', async () => {
+test('a former address can be given to another storage node', async () => {
   await startAt(FIRST);
   await inStore((store) => store.addNode(service, { node: LOOPBACK, capacity: 5 }));
   await startAt(SECOND);

@@ -109,7 +109,7 @@ test('a folder that has lost its records is not backed up', async () => {
 
 test('a backup of a box without a storage service says that it has no Sync data', async () => {
   await rm(at('records.sqlite'));
-  expect((await backUp()).stdout).toMatch(/no Sync data\. Users whose data is on other storage servers: 1\./);
+  expect((await backUp()).stdout).toMatch(/no Sync data\. Users whose data is on other storage nodes: 1\./);
   const warnings = [expect.stringContaining('no Sync data')];
   for (const parameters of [
     ['--verify', file],

@@ -1,4 +1,4 @@
-/** Tests a token server's reads in a region that has missed the evacuation of its Sync node. */
+/** Tests a token server's reads in a region that has missed the evacuation of its storage node. */
 
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, jest, test } from '@jest/globals';

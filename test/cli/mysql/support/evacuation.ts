@@ -1,4 +1,4 @@
-/** A dbwriter on loopback with two registered Sync nodes, and the evacuation case that runs on every store. */
+/** A dbwriter on loopback with two registered storage nodes, and the evacuation case that runs on every store. */
 
 import { randomUUID } from 'node:crypto';
 import { expect } from '@jest/globals';

@@ -1,4 +1,4 @@
-/** The fixture `prod` with a Sync node in each serving region. */
+/** The fixture `prod` with a storage node in each serving region. */
 
 import { readEnvironments } from '../../../../regions/environments.ts';
 import type { Environment } from '../../../../regions/schema.ts';
