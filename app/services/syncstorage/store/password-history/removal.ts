@@ -10,7 +10,7 @@ import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from '../step
 const { passwordHistoryBytes, passwordHistoryKeys } = INTERNAL_LIMITS;
 
 export interface HistoryRemoval {
-  /** Erases the uid's history at once, and leaves its rows to `clean`. It advances the account's `erasedAt`. */
+  /** Erases the uid's history and key id, and leaves the versions to `clean`. It advances the account's `erasedAt`. */
   erase(uid: number): void;
   /** The same for a uid that its account has left, which says nothing about the account's current history. */
   discard(uid: number): void;
@@ -21,7 +21,7 @@ export interface HistoryRemoval {
   eraseIfKeyChanged(caller: Caller): void;
   /** Erases the histories of all the owner's uids in the same way, and saves the owner's off switch. */
   eraseAccount(owner: string, isEnabled: boolean): void;
-  /** Deletes the owner's off switch, and the key ids of the owner's uids. */
+  /** Deletes the owner's off switch. */
   forgetAccount(owner: string): void;
   /** Evicts the user's oldest versions until the limits are met. */
   trim(uid: number): Steps;
@@ -77,9 +77,6 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
   const selectKeyId = database.prepare('SELECT keyId FROM passwordHistoryKeyIds WHERE uid = ?');
   const saveKeyId = database.prepare('INSERT OR REPLACE INTO passwordHistoryKeyIds VALUES (?, ?)');
   const deleteKeyId = database.prepare('DELETE FROM passwordHistoryKeyIds WHERE uid = ?');
-  const deleteOwnedKeyIds = database.prepare(
-    'DELETE FROM passwordHistoryKeyIds WHERE uid IN (SELECT uid FROM owners WHERE owner = ?)',
-  );
   const deleteAccount = database.prepare('DELETE FROM passwordHistoryAccounts WHERE owner = ?');
 
   const historyOf = (uid: number) => findHistory.get(uid) as HistoryRow | undefined;
@@ -110,8 +107,10 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
   };
   const eraseUid = (uid: number, isCurrentHistory: boolean) => {
     const history = historyOf(uid);
-    if (history === undefined) return;
+    if (history === undefined && selectKeyId.get(uid) === undefined) return;
     inTransaction(database, () => {
+      deleteKeyId.run(uid);
+      if (history === undefined) return;
       detach(history.number);
       if (isCurrentHistory) noteErasure.run(uid, now());
     });
@@ -119,10 +118,7 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
 
   return {
     erase: (uid) => eraseUid(uid, true),
-    discard: (uid) => {
-      eraseUid(uid, false);
-      deleteKeyId.run(uid);
-    },
+    discard: (uid) => eraseUid(uid, false),
     eraseIfKeyChanged: ({ uid, keyId }) => {
       if (days === 0 || keyId === undefined || selectKeyId.get(uid)?.['keyId'] === keyId) return;
       inTransaction(database, () => {
@@ -135,11 +131,7 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
         for (const { number } of selectOwned.all(owner)) detach(Number(number));
         saveAccount.run(owner, Number(isEnabled), now());
       }),
-    forgetAccount: (owner) =>
-      inTransaction(database, () => {
-        deleteAccount.run(owner);
-        deleteOwnedKeyIds.run(owner);
-      }),
+    forgetAccount: (owner) => void deleteAccount.run(owner),
     *trim(uid) {
       for (;;) {
         const rows = selectExcess(historyOf(uid));
