@@ -8,12 +8,31 @@ import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-h
 import { copyDatabase, hasLog, readColumn } from './inspecting.ts';
 
 /**
- * Users may have erased their history in the present database, or turned it off.
+ * Returns the owners who have turned their history off. After a crash, the latest switches are in the write-ahead log,
+ * which can only be read in a temporary copy at `scratch`. The file is also read without its log, because that may be
+ * damaged or belong to another database.
+ */
+export async function readOffSwitches(file: string, scratch: string): Promise<readonly string[]> {
+  const query = 'SELECT owner FROM passwordHistoryAccounts WHERE NOT isEnabled';
+  const withoutLog = readColumn(file, query);
+  if (!hasLog(file)) return withoutLog;
+  try {
+    await copyDatabase(file, scratch);
+    return [...new Set([...withoutLog, ...readColumn(scratch, query)])];
+  } catch {
+    // A database that cannot be copied must not prevent its replacement.
+    return withoutLog;
+  } finally {
+    for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(scratch + suffix, { force: true });
+  }
+}
+
+/**
+ * Erases all versions in the copy, because users may have erased them since, and applies the present off switches.
  * @returns false if the copy has no history, and so is unchanged
  */
-export async function erasePasswordHistory(copy: string, present: string): Promise<boolean> {
+export function erasePasswordHistory(copy: string, ownersWithoutHistory: readonly string[]): boolean {
   if (readColumn(copy, 'SELECT days FROM passwordHistorySettings').length === 0) return false;
-  const ownersWithoutHistory = await readOffSwitches(present, `${copy}.present`);
   using database = new DatabaseSync(copy);
   const turnOff = database.prepare(
     'INSERT INTO passwordHistoryAccounts (owner, isEnabled, erasedAt) VALUES (?, 0, 0) ON CONFLICT DO UPDATE SET isEnabled = 0',
@@ -23,21 +42,4 @@ export async function erasePasswordHistory(copy: string, present: string): Promi
     for (const owner of ownersWithoutHistory) turnOff.run(owner);
   });
   return true;
-}
-
-/**
- * After a crash, the latest switches are in the write-ahead log, which can only be read in a temporary copy at
- * `scratch`. If that copy fails, the database file alone must do, because its damage must not prevent the restore.
- */
-async function readOffSwitches(file: string, scratch: string): Promise<readonly string[]> {
-  const query = 'SELECT owner FROM passwordHistoryAccounts WHERE NOT isEnabled';
-  if (!hasLog(file)) return readColumn(file, query);
-  try {
-    await copyDatabase(file, scratch);
-    return readColumn(scratch, query);
-  } catch {
-    return readColumn(file, query);
-  } finally {
-    for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(scratch + suffix, { force: true });
-  }
 }

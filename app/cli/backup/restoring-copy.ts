@@ -7,7 +7,7 @@
 import { constants, copyFileSync, existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
-import { ACCOUNTS_FILE, DATABASES, isLink, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
+import { ACCOUNTS_FILE, DATABASES, isLink, RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
 import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
@@ -31,7 +31,7 @@ import { withLockedFolder } from './folder-lock.ts';
 import { copyDatabase, type DatabaseSummary, hasLog, inspectDatabase, isOtherServersRecords } from './inspecting.ts';
 import { checkSpaceForMounted } from './installing.ts';
 import { readFolderKeyring } from './keyrings.ts';
-import { erasePasswordHistory } from './password-history.ts';
+import { erasePasswordHistory, readOffSwitches } from './password-history.ts';
 import { describeReplaced } from './restore-report.ts';
 import { KEYRING } from './secrets.ts';
 
@@ -165,14 +165,17 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
   const refusal = (reason: string) => new Error(`${copy.file} cannot be restored: ${reason}`);
   if (copy.problem !== null)
     throw refusal(`${copy.problem}. Restore a backup instead, or keep the present database with --set-aside`);
+  // No server has accepted a write since a pending copy was saved, so its history has every erasure.
+  const isHistoryOutdated = name === RECORDS_FILE && reported?.state !== 'pending';
+  // This may need a temporary copy, so it comes before the staged one takes up space.
+  const offSwitches = isHistoryOutdated ? await readOffSwitches(join(folder, name), staged) : [];
   await checkFreeSpace(dirname(staged), statSync(copy.file).size);
   await copyDatabase(copy.file, staged);
   const obstacle =
     name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : findRecordsObstacle(folder, staged);
   if (obstacle !== undefined) throw refusal(obstacle);
   await confirm('Move the present database aside, and install the copy?');
-  // No server has accepted a write since a pending copy was saved, so its history has every erasure.
-  const isHistoryErased = reported?.state !== 'pending' && (await erasePasswordHistory(staged, join(folder, name)));
+  const isHistoryErased = isHistoryOutdated && erasePasswordHistory(staged, offSwitches);
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
