@@ -6,8 +6,8 @@ import type { Log } from './log.ts';
 import { limitedLog } from './log-limit.ts';
 
 /**
- * The default limit on a port's open connections. At the limit, a new connection evicts an idle one. There always is
- * one, because all services together accept fewer concurrent requests than this.
+ * The default limit on a port's open connections. At the limit, a new connection evicts an idle one. With this limit
+ * there always is one, because all services together accept fewer concurrent requests.
  */
 export const PUBLIC_CONNECTIONS_MAX = 1024;
 

@@ -3,7 +3,8 @@
  *
  * - A parameter is named after its column. The exceptions are `:written_at` (the write timestamp), `:seconds` (the
  *   TTL), the paging parameters, and `:seen_COLUMN` (the value that a conditional write, or LWT, expects to find).
- * - A `mark...Dead` statement revokes something by setting `dead_at`, and keeps its row. `delete...` removes rows.
+ * - A `mark...Dead` statement revokes something, usually by setting `dead_at`, and keeps its row.
+ *   `delete...` removes rows.
  * - `change_id` and the `_by` columns hold ids of writes, so that a caller can recognize its own write after a timeout.
  * - A rejected LWT returns the columns in its condition, so each condition names all that a retry needs.
  */

@@ -1,4 +1,4 @@
-/** Checks, describes and carries out the move of a lost storage node's users. The accounts store holds all of its state. */
+/** Checks, describes and carries out the move of a lost storage node's users. Its state is in the accounts store. */
 
 import { moveUsers } from '../../../app/cli/assignments/drain.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
