@@ -1,4 +1,4 @@
-/** The two loops on which all waiting builds: `poll` repeats a read, and `retry` repeats a call that fails. */
+/** Two loops for waiting: `poll` repeats a read, and `retry` repeats a call that fails. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 

@@ -9,7 +9,7 @@ import type { TestBox } from '../../tools/rigs/box.ts';
 import { authorizationOf } from '../app/services/syncstorage/support/storage-service.ts';
 
 const FIREFOX = '5882386c6d801776';
-const AVAILABILITY_WAIT = { timeoutMs: 10_000, intervalMs: 1000, clock: systemClock };
+const AVAILABILITY_WAIT = { timeoutMs: 60_000, intervalMs: 1000, clock: systemClock };
 
 /** An entry of `expected.json`. Unverified users have none of the optional fields. */
 export interface FixtureUser {

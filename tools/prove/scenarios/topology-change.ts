@@ -75,7 +75,7 @@ export async function runUnderLoad(
     name: runName,
     requestsPerSecond: scaled(REQUESTS_PER_SECOND, scale, { atLeast: MIN_REQUESTS_PER_SECOND }),
   });
-  const clock = { ...testbed.clock, pause: (ms: number) => testbed.clock.sleep(SLOWDOWN_FACTOR * ms) };
+  const clock = { ...testbed.clock, sleep: (ms: number) => testbed.clock.sleep(SLOWDOWN_FACTOR * ms) };
   let isWorking = true;
   const from = realClock.now();
   const [operations, { tried: description, findings: workFindings }] = await Promise.all([
