@@ -23,14 +23,16 @@ import { createKeySet } from '../../services/keysigner/key-set.ts';
 /** The file with the keys that encrypt the accounts in the database. */
 export const KEYRING = 'secrets/sealing-keyring.json';
 /** The file with the secrets that the token server shares with Sync storage nodes. */
-export const SIGNING_SECRET = 'secrets/token-signing.json';
+export const NODE_SECRETS_FILE = 'secrets/token-signing.json';
 /**
- * The files with the private keys that sign certificates and access tokens. They are regenerated rather than restored,
- * which revokes everything that they signed.
+ * The files with the private keys that sign certificates and access tokens. A restore never takes them from the backup.
+ * A data folder that keeps its accounts also keeps its well-formed keys, so that its users' tokens stay valid.
+ * Otherwise, new keys are generated, which revokes everything that the old ones signed.
  */
 export const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
 
-type SigningSecret = z.infer<typeof signingSecretSchema>;
+/** The contents of NODE_SECRETS_FILE. */
+type NodeSecretsFile = z.infer<typeof signingSecretSchema>;
 
 interface SecretsOptions {
   /** The unpacked backup. */
@@ -50,7 +52,7 @@ interface SecretsOptions {
 export interface StagedSecrets {
   /** Secrets that were missing from a folder whose accounts are kept, and are restored from the backup. */
   readonly lostSecrets: readonly string[];
-  /** Storage nodes whose secrets come from the backup. Empty if there is only the built-in storage service. */
+  /** The URLs of the storage nodes whose secrets come from the backup. Empty if there is only the built-in node. */
   readonly oldNodeSecrets: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -61,9 +63,10 @@ export interface StagedSecrets {
  */
 export async function stageSecrets(options: SecretsOptions): Promise<StagedSecrets> {
   const { staging, keepsAccounts, keepsKeyring } = options;
+  // New keys overwrite the backup's. `unstageKeptFiles` removes them again if the data folder keeps its own.
   for (const name of SIGNING_KEYS) await writeJson(join(staging, name), await createKeySet(Date.now()));
   if (keepsKeyring) unstage(staging, KEYRING);
-  const signing = await stageSigningSecret(options);
+  const nodeSecrets = await stageNodeSecrets(options);
   const readOnlyFiles = await unstageKeptFiles(options);
 
   // A folder that keeps its accounts also keeps its usable secrets, so it must have lost those that are still staged.
@@ -71,87 +74,114 @@ export async function stageSecrets(options: SecretsOptions): Promise<StagedSecre
   if ((await listStaged(staging, 'https')).length > 0) stillStaged.push('https');
   return {
     lostSecrets: keepsAccounts ? stillStaged : [],
-    oldNodeSecrets: signing.oldNodeSecrets,
-    warnings: [...signing.warnings, ...readOnlyFiles.map(readOnlyWarning)],
+    oldNodeSecrets: nodeSecrets.oldNodeSecrets,
+    warnings: [...nodeSecrets.warnings, ...readOnlyFiles.map(readOnlyWarning)],
   };
 }
 
-/** Chooses the SIGNING_SECRET that the data folder will have: its own, the backup's, or a new one. */
-async function stageSigningSecret(options: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
-  const { staging, folder, isFolderNewer, hasLocalAccounts } = options;
-  const folderSecret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
-  const backupSecret = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
+/** Chooses the NODE_SECRETS_FILE that the data folder will have: its own, the backup's, or a new one. */
+async function stageNodeSecrets(options: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
+  const { staging, folder, isFolderNewer } = options;
+  const inFolder = await readSecretFile(join(folder, NODE_SECRETS_FILE), signingSecretSchema);
+  const inBackup = await readSecretFile(join(staging, NODE_SECRETS_FILE), signingSecretSchema);
+  if (inBackup === undefined) return { oldNodeSecrets: [], warnings: await keepOrCreateNodeSecrets(inFolder, options) };
 
-  if (folderSecret !== undefined && canKeepSecret(folderSecret, backupSecret, options)) {
-    // Prefer the folder's secret, so that a restore does not undo rotations made after the backup.
-    if (isFolderNewer || backupSecret === undefined) {
-      unstage(staging, SIGNING_SECRET);
-      return { oldNodeSecrets: [], warnings: [] };
-    }
-    // The folder's secret may be older than the backup's, so it stays only if it cannot be replaced.
-    if (isReadOnly(folder, SIGNING_SECRET)) {
-      unstage(staging, SIGNING_SECRET);
-      return { oldNodeSecrets: [], warnings: [readOnlyWarning(SIGNING_SECRET)] };
-    }
+  const canKeepFolderFile = inFolder !== undefined && canStandInForBackup(inFolder, inBackup, options);
+  // A newer file stays, so that a restore does not undo rotations made after the backup.
+  if (canKeepFolderFile && isFolderNewer) {
+    unstage(staging, NODE_SECRETS_FILE);
+    return { oldNodeSecrets: [], warnings: [] };
   }
-
-  // Otherwise, the backup's secret stays staged.
-  if (backupSecret !== undefined)
-    return { oldNodeSecrets: await markOldNodeSecrets(staging, backupSecret), warnings: [] };
-
-  // Neither secret is usable. A new one would not name an external accounts service, so it suits only local accounts.
-  if (!hasLocalAccounts)
-    throw new BackupRefused(
-      `it has no usable ${SIGNING_SECRET}, which names its accounts service: create one in ${folder} as docs/reference/data-files.md says`,
-    );
-  await writeJson(join(staging, SIGNING_SECRET), createSigningSecret());
-  const warning = `The backup has no usable ${SIGNING_SECRET}: other storage nodes need new secrets.`;
-  return { oldNodeSecrets: [], warnings: [warning] };
+  // A file that may be older than the backup's stays only if it cannot be replaced.
+  if (canKeepFolderFile && isReadOnly(folder, NODE_SECRETS_FILE)) {
+    unstage(staging, NODE_SECRETS_FILE);
+    return { oldNodeSecrets: [], warnings: [readOnlyWarning(NODE_SECRETS_FILE)] };
+  }
+  // The backup's file is installed. Its secrets may have leaked since the backup, so this marker makes the next server
+  // start rotate the secret of the built-in storage node. The operator rotates those of the other nodes.
+  await writeFile(join(staging, OLD_NODE_SECRETS_MARKER), '', { mode: 0o600 });
+  return { oldNodeSecrets: listNodesToRotate(staging, inBackup), warnings: [] };
 }
 
-/** Whether the data folder's SIGNING_SECRET suits the users that the folder will have after the restore. */
-function canKeepSecret(
-  folderSecret: SigningSecret,
-  backupSecret: SigningSecret | undefined,
-  { keepsAccounts, hasLocalAccounts }: SecretsOptions,
-): boolean {
-  // Rotations never change the `metricsKey` field, so two versions of the same secret have the same value. If the
-  // values differ, the folder's secret was regenerated after a loss or belongs to another deployment.
-  if (backupSecret !== undefined && backupSecret.metricsKey !== folderSecret.metricsKey) return false;
-  if (keepsAccounts) return true;
-  // The backup's users will be installed, so the secret must name their accounts service in `accountsHost`.
-  if (backupSecret !== undefined) return backupSecret.accountsHost === folderSecret.accountsHost;
-  const isForLocalAccounts = folderSecret.accountsHost === undefined;
-  return isForLocalAccounts === hasLocalAccounts;
+/** Whether the data folder's NODE_SECRETS_FILE can be used instead of the backup's. */
+function canStandInForBackup(inFolder: NodeSecretsFile, inBackup: NodeSecretsFile, options: SecretsOptions): boolean {
+  // Rotations never change `metricsKey`. If it differs, the folder's file was regenerated after a loss or belongs to
+  // another deployment.
+  if (inFolder.metricsKey !== inBackup.metricsKey) return false;
+  // If the backup's users are installed, the file must name their accounts service.
+  return options.keepsAccounts || inFolder.accountsHost === inBackup.accountsHost;
 }
 
 /**
- * Unstages each other secret or HTTPS file whose current version stays in the data folder.
+ * Handles a backup without a usable NODE_SECRETS_FILE: keeps the data folder's file if it suits the users, and
+ * otherwise stages a new one.
+ * @returns warnings for the operator
+ */
+async function keepOrCreateNodeSecrets(
+  inFolder: NodeSecretsFile | undefined,
+  { staging, folder, keepsAccounts, hasLocalAccounts }: SecretsOptions,
+): Promise<readonly string[]> {
+  // Only a file for an external accounts service has an `accountsHost`.
+  const isForLocalAccounts = inFolder?.accountsHost === undefined;
+  const suitsUsers = keepsAccounts || isForLocalAccounts === hasLocalAccounts;
+  if (inFolder !== undefined && suitsUsers) {
+    unstage(staging, NODE_SECRETS_FILE);
+    return [];
+  }
+  // A new file has no `accountsHost`, so it suits only local accounts.
+  if (!hasLocalAccounts)
+    throw new BackupRefused(
+      `it has no usable ${NODE_SECRETS_FILE}, which names its accounts service: create one in ${folder} as docs/reference/data-files.md says`,
+    );
+  await writeJson(join(staging, NODE_SECRETS_FILE), createSigningSecret());
+  return [`The backup has no usable ${NODE_SECRETS_FILE}: other storage nodes need new secrets.`];
+}
+
+/** Returns the URLs of all storage nodes, or none if there is only the built-in one, which needs no operator. */
+function listNodesToRotate(staging: string, { nodeSecrets }: NodeSecretsFile): readonly string[] {
+  const nodeUrls = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
+  // A records database means that one of the nodes is the built-in one.
+  const builtInNodeCount = existsSync(join(staging, RECORDS_FILE)) ? 1 : 0;
+  const hasExternalNodes = nodeUrls.length > builtInNodeCount;
+  return hasExternalNodes ? nodeUrls : [];
+}
+
+/**
+ * Unstages each remaining file whose current version stays in the data folder. This covers the SIGNING_KEYS, the other
+ * secrets that have no rule of their own, and the HTTPS files.
  * @returns the files that stay only because they are read-only
  */
-async function unstageKeptFiles({ staging, folder, keepsAccounts }: SecretsOptions): Promise<readonly string[]> {
-  const alreadyChosen = [KEYRING, SIGNING_SECRET, ALLOWED_USERS_FILE, USER_NOTES_FILE];
+async function unstageKeptFiles(options: SecretsOptions): Promise<readonly string[]> {
+  const { staging, folder } = options;
+  const alreadyChosen = [KEYRING, NODE_SECRETS_FILE, ALLOWED_USERS_FILE, USER_NOTES_FILE];
   const secrets = (await listStaged(staging, 'secrets')).filter((name) => !alreadyChosen.includes(name));
   const httpsFiles = await listStaged(staging, 'https');
   const folderHasAllHttpsFiles = httpsFiles.every((name) => existsSync(join(folder, name)));
   const readOnlyFiles: string[] = [];
   for (const name of [...secrets, ...httpsFiles]) {
-    const currentText = await readText(join(folder, name));
-    const isWellFormed = isWellFormedFile(name, currentText);
-    // The HTTPS files are kept only as a set, because a certificate must match its key.
-    const canStay = httpsFiles.includes(name) ? folderHasAllHttpsFiles : isWellFormed;
-    if (keepsAccounts && canStay) {
-      unstage(staging, name);
-      continue;
-    }
-    const stagedText = await readText(join(staging, name));
-    if (currentText === stagedText) unstage(staging, name);
-    else if (isWellFormed && isReadOnly(folder, name)) {
-      unstage(staging, name);
-      readOnlyFiles.push(name);
-    }
+    const reason = await findReasonToKeep(name, folderHasAllHttpsFiles, options);
+    if (reason !== undefined) unstage(staging, name);
+    if (reason === 'read-only') readOnlyFiles.push(name);
   }
   return readOnlyFiles;
+}
+
+/** Returns why the data folder keeps its version of a file, or undefined if the staged version replaces it. */
+async function findReasonToKeep(
+  name: string,
+  folderHasAllHttpsFiles: boolean,
+  { staging, folder, keepsAccounts }: SecretsOptions,
+): Promise<'kept-with-accounts' | 'identical' | 'read-only' | undefined> {
+  const currentText = await readText(join(folder, name));
+  const isWellFormed = isWellFormedFile(name, currentText);
+  // The HTTPS files are usable only as a set, because a certificate must match its key.
+  const isUsable = name.startsWith('https/') ? folderHasAllHttpsFiles : isWellFormed;
+  if (keepsAccounts && isUsable) return 'kept-with-accounts';
+  // An identical file needs no replacement, and so no warning if it is read-only.
+  if (currentText === (await readText(join(staging, name)))) return 'identical';
+  // A read-only file, such as a mounted secret, cannot be replaced.
+  if (isWellFormed && isReadOnly(folder, name)) return 'read-only';
+  return undefined;
 }
 
 function isWellFormedFile(name: string, text: string): boolean {
@@ -161,20 +191,6 @@ function isWellFormedFile(name: string, text: string): boolean {
 
 function readOnlyWarning(name: string): string {
   return `${name} is read-only, and was not replaced: whatever it signed stays valid until you replace it or that expires.`;
-}
-
-/**
- * Writes a marker that the node secrets come from a backup. They may have leaked and been rotated since. The next
- * server start rotates the secret of the built-in storage service, once that service's URL is known.
- * @returns the node URLs, or none if there is only the built-in service
- */
-async function markOldNodeSecrets(staging: string, { nodeSecrets }: SigningSecret): Promise<readonly string[]> {
-  await writeFile(join(staging, OLD_NODE_SECRETS_MARKER), '', { mode: 0o600 });
-  const nodes = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
-  // A records database means that one of the nodes is the built-in storage service.
-  const builtInNodeCount = existsSync(join(staging, RECORDS_FILE)) ? 1 : 0;
-  const hasExternalNodes = nodes.length > builtInNodeCount;
-  return hasExternalNodes ? nodes : [];
 }
 
 /** Returns the files in a subfolder, as paths relative to the staging folder. */

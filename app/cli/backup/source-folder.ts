@@ -9,7 +9,7 @@ import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-account
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { describeFileError, ignoreMissing } from '../../platform/file-errors.ts';
 import type { BackupSummary } from './checking.ts';
-import { readSecretFile, SIGNING_SECRET } from './secrets.ts';
+import { NODE_SECRETS_FILE, readSecretFile } from './secrets.ts';
 
 interface SourceFolder {
   readonly hasLocalAccounts: boolean;
@@ -18,7 +18,7 @@ interface SourceFolder {
 }
 
 export async function inspectSourceFolder(folder: string, { accounts }: BackupSummary): Promise<SourceFolder> {
-  const secret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema).catch(() => undefined);
+  const secret = await readSecretFile(join(folder, NODE_SECRETS_FILE), signingSecretSchema).catch(() => undefined);
   // Without the secret's record, an allow list is the best evidence of external accounts.
   const hasLocalAccounts =
     secret === undefined ? accounts > 0 || !expectsAllowList(folder) : secret.accountsHost === undefined;
