@@ -82,7 +82,7 @@ async function writeBackup(
   } catch (error) {
     // BackupRefused means that the snapshot failed the checks that a restore would make.
     if (error instanceof BackupRefused)
-      throw new Error(`no backup was made of ${dataFolder}, because it could not be restored`, { cause: error });
+      throw new Error(`no backup was made of ${dataFolder}, because a restore would reject its data`, { cause: error });
     throw explainFullDisk(error, workParent);
   } finally {
     progress.end();

@@ -190,7 +190,7 @@ function isWellFormedFile(name: string, text: string): boolean {
 }
 
 function readOnlyWarning(name: string): string {
-  return `${name} is read-only, and was not replaced: whatever it signed stays valid until you replace it or that expires.`;
+  return `${name} is read-only, and was not replaced: tokens and certificates that were signed with it stay valid until they expire or you replace the file.`;
 }
 
 /** Returns the files in a subfolder, as paths relative to the staging folder. */
