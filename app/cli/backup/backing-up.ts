@@ -8,13 +8,14 @@ import { packFiles } from '../../box/archive/archive.ts';
 import { checkFreeSpace, describeExposure, explainFullDisk, formatByteSize } from '../../box/archive/disk.ts';
 import { BackupRefused, quoteUntrusted } from '../../box/archive/manifest.ts';
 import { type Output, progressLine } from '../options.ts';
-import { failuresOf, operatorNotes } from './checking.ts';
+import { failuresOf } from './checking.ts';
 import { checkNewFile, type Destination, parseDestination, writeArchive } from './destination.ts';
 import { withWorkFolder } from './files.ts';
 import { createProgressReporter } from './progress.ts';
 import { measureDatabases, type Snapshot, takeSnapshot } from './snapshot.ts';
 import { checkSourceFolder } from './source-checks.ts';
 import { refuseTerminalOutput } from './streams.ts';
+import { operatorNotes } from './summary.ts';
 
 interface BackupOptions {
   /** The data folder, as given with `--data`. */

@@ -8,7 +8,7 @@ import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../
 import { ownerOf } from '../../domain/assignments/token-payload.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
-import { checkAccountsDatabase, checkRecordsDatabase } from './checking.ts';
+import { checkAccountsDatabase, checkRecordsDatabase } from './database-checks.ts';
 import { checkpointDatabase, immutableUri } from './databases.ts';
 
 /** With external accounts, the database has only Sync users. A generation is the time of a password change. */

@@ -11,7 +11,7 @@ import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
 import { askYesNo } from '../ask.ts';
 import type { Output } from '../options.ts';
 import { isUsableStore } from './accounts.ts';
-import { checkDatabases } from './checking.ts';
+import { checkDatabases } from './database-checks.ts';
 import { checkpointDatabase } from './databases.ts';
 import { type BackupDescription, describeBackup, describeServer, type RestoreResult } from './restore-report.ts';
 import { type PasswordOptions, stagePasswords } from './saved-passwords.ts';

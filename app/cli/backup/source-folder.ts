@@ -8,8 +8,8 @@ import { expectsAllowList } from '../../box/external-accounts/access-files.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-accounts-files.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { describeFileError, ignoreMissing } from '../../platform/file-errors.ts';
-import type { BackupSummary } from './checking.ts';
 import { NODE_SECRETS_FILE, readSecretFile } from './secrets.ts';
+import type { BackupSummary } from './summary.ts';
 
 interface SourceFolder {
   readonly hasLocalAccounts: boolean;

@@ -1,5 +1,6 @@
 /** The list of Sync users that a backup holds instead of the accounts if those are in MySQL. */
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { BackupRefused, USER_LIST_FILE } from '../../box/archive/manifest.ts';
@@ -12,6 +13,11 @@ const userListSchema = z.object({
   owners: z.array(z.tuple([z.int(), z.string()])),
 });
 export type UserList = z.infer<typeof userListSchema>;
+
+/** Whether the copy is of a box whose accounts are in MySQL. Only such a copy has a user list. */
+export function hasAccountsInMysql(copyFolder: string): boolean {
+  return existsSync(join(copyFolder, USER_LIST_FILE));
+}
 
 /** @throws BackupRefused */
 export async function readUserList(copyFolder: string): Promise<UserList> {

@@ -6,11 +6,12 @@ import { unpackInto } from '../../box/archive/archive.ts';
 import { explainFullDisk } from '../../box/archive/disk.ts';
 import { BackupRefused } from '../../box/archive/manifest.ts';
 import { type Output, progressLine } from '../options.ts';
-import { checkCopy, failuresOf, operatorNotes } from './checking.ts';
+import { checkCopy, failuresOf } from './checking.ts';
 import { withWorkFolder } from './files.ts';
 import { createProgressReporter } from './progress.ts';
 import { SIGNING_KEYS } from './secrets.ts';
 import { openSource, PIPE } from './streams.ts';
+import { operatorNotes } from './summary.ts';
 
 interface VerifyOptions {
   readonly json: boolean;
