@@ -16,13 +16,9 @@ import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
 import type { BoxCassandraPorts } from './cassandra/cluster.ts';
 import { checkData, checkSchemas, readFolderContents } from './data-folder/data-checks.ts';
-import {
-  DataFolderInvalid,
-  ensureStorageNodeSecret,
-  type OpenedDataFolder,
-  openDataFolder,
-} from './data-folder/data-folder.ts';
+import { DataFolderInvalid, type OpenedDataFolder, openDataFolder } from './data-folder/data-folder.ts';
 import { readStorageHistory, type StorageHistory } from './data-folder/storage-history.ts';
+import { ensureStorageNodeSecret } from './data-folder/storage-node-secret.ts';
 import { bindFolderToAccounts } from './external-accounts/external-accounts.ts';
 import { type BoxCertificate, openCertificate } from './network/certificate.ts';
 import { listenHostOf } from './network/listening.ts';
@@ -113,7 +109,7 @@ export async function prepareStart(config: BoxConfig, startedBy: string): Promis
     throw passwordHistoryNeedsStorage(isStoragePortTaken);
   const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
   const storageNode = resolveStorageNode(effectiveConfig, ports.syncstorage);
-  await ensureStorageNodeSecret(data, storageNode, { isOwn: hasStoragePort, addresses: storageHistory.addresses });
+  await ensureStorageNodeSecret(data, storageNode, { isBuiltIn: hasStoragePort, pastUrls: storageHistory.addresses });
 
   return {
     effectiveConfig,

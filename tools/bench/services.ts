@@ -3,7 +3,8 @@
 import { get } from 'node:http';
 import { join } from 'node:path';
 import type { CassandraConnection } from '../../app/box/cassandra/cluster.ts';
-import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder/data-folder.ts';
+import { type DataFolder, openDataFolder } from '../../app/box/data-folder/data-folder.ts';
+import { ensureStorageNodeSecret } from '../../app/box/data-folder/storage-node-secret.ts';
 import { findPorts } from '../../app/box/network/ports.ts';
 import { loadBoxConfig } from '../../app/box/options/options.ts';
 import { resolveStorageNode } from '../../app/box/plan/built-in-storage.ts';

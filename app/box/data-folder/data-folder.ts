@@ -3,23 +3,16 @@
  * generated on the first start.
  */
 
-import { existsSync, statSync } from 'node:fs';
-import { access, chmod, constants, mkdir, rm, stat } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { access, chmod, constants, mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import {
-  type SigningSecret,
-  signingSecretSchema,
-  withNewNodeSecret,
-  withNodeSecret,
-} from '../../domain/assignments/signing-secret.ts';
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
+import { secretFilePath } from '../../platform/secrets.ts';
 import { LockHeld } from '../../storage/sql/dialect/sqlite.ts';
 import { keepLocked } from './file-lock.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
-import { OPERATORS_FILE, type OperatorsFile } from './operators-file.ts';
-import { completeRestore, OLD_NODE_SECRETS_MARKER } from './replacing.ts';
+import { OPERATORS_FILE } from './operators-file.ts';
+import { completeRestore } from './replacing.ts';
 import { adviseOnCopies } from './rescued-copies.ts';
 
 /** Exists if the folder's accounts are in MySQL, and says how to connect. */
@@ -28,8 +21,9 @@ export const MYSQL_STORE_FILE = 'mysql/store.json';
 const DATA_PATHS = ['accounts.sqlite', 'accounts.sqlite-wal', 'ring/data', 'records.sqlite', MYSQL_STORE_FILE];
 
 export interface DataFolder {
+  /** The SQLite database of accounts. */
   readonly sqliteFile: string;
-  /** The database of Firefox Sync records. */
+  /** The SQLite database of Firefox Sync records. */
   readonly recordsFile: string;
   readonly secretsFolder: string;
   /** The file from which operator commands learn how to connect to the box. */
@@ -42,18 +36,21 @@ export interface DataFolder {
   unlock(): void;
 }
 
-/** The box cannot start now, for example because another box has locked the folder. A later attempt may succeed. */
+/** The box cannot start on this folder. The cause may be temporary, such as another box's lock. */
 export class DataFolderRefused extends Error {
   override readonly name = 'DataFolderRefused';
 }
 
-/** The box cannot start until the operator fixes a folder or its data, so a service manager should not retry. */
+/** The permanent kind of refusal: the operator must fix a folder or its data, so a service manager should not retry. */
 export class DataFolderInvalid extends DataFolderRefused {}
 
 export interface OpenedDataFolder extends DataFolder {
   /** Startup messages to log for the operator. */
   readonly notices: readonly string[];
-  /** About rescued copies that do not stop the start. */
+  /**
+   * Warnings about rescued copies that an earlier release has left. A server saves a rescued copy of a database if the
+   * database's files are deleted or replaced while it runs.
+   */
   readonly copyWarnings: readonly string[];
 }
 
@@ -70,18 +67,20 @@ export async function openDataFolder(folder: string, startedBy?: string): Promis
   try {
     // Finish a restore that was interrupted by a crash.
     completeRestore(folder);
-    // This precedes the secrets, because a folder that has only rescued copies would get a new keyring.
+    // Refuse to start while the operator has yet to choose between a database and its rescued copy. Check this before
+    // creating secrets, because a folder that has only rescued copies would look empty and get a new keyring.
     const { refusal, warnings: copyWarnings } = adviseOnCopies(folder, startedBy);
     if (refusal !== undefined) throw new DataFolderInvalid(refusal);
     await makePrivate(secretsFolder);
     const existingDataPath = DATA_PATHS.map((name) => join(folder, name)).find(containsData);
     const { references: secrets, created } = await openFolderSecrets(secretsFolder, existingDataPath);
-    // The keyring is created only in a folder without data, where missing secrets are normal and need no notice.
+
+    const notices: string[] = [];
+    // Missing secrets are normal on the first start, which is the only one that creates the keyring.
     const isFirstStart = created.includes(secretFilePath(secrets.sealingKeyring));
-    const notices = [
-      ...(isFirstStart ? [] : created.map((path) => `${path} was missing, and a new one was created`)),
-      ...(existingDataPath === undefined ? [`${folder} has no database yet: starting without any accounts`] : []),
-    ];
+    if (!isFirstStart) notices.push(...created.map((path) => `${path} was missing, and a new one was created`));
+    // A later start can also find no data, for example if the databases were deleted.
+    if (existingDataPath === undefined) notices.push(`${folder} has no database yet: starting without any accounts`);
     return {
       sqliteFile: join(folder, 'accounts.sqlite'),
       recordsFile: join(folder, 'records.sqlite'),
@@ -117,20 +116,25 @@ export async function makePrivate(folder: string): Promise<void> {
   const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
   if (isNew) chownFromRoot(folder, ownerOfFolder(dirname(folder)));
   const { uid, mode } = await stat(folder);
+  const isOwnedByThisUser = uid === process.geteuid?.();
+  if (!isOwnedByThisUser) return;
+  // Keep the mode of a volume that root shares with a group, because the service's user accesses it through the group.
   const isGroupWritable = (mode & 0o020) !== 0;
   const isWorldWritable = (mode & 0o002) !== 0;
-  // Keep the mode of a volume that root shares with a group, because the service's user accesses it through the group.
   const isGroupVolume = uid === 0 && isGroupWritable && !isWorldWritable;
-  if (uid !== process.geteuid?.() || isGroupVolume || (mode & 0o777) === 0o700) return;
+  if (isGroupVolume) return;
+  const isAlreadyPrivate = (mode & 0o777) === 0o700;
+  if (isAlreadyPrivate) return;
   await chmod(folder, 0o700).catch((error: NodeJS.ErrnoException) => {
     // Ignore read-only mounts and file systems without Unix modes.
     if (!['EROFS', 'EPERM', 'ENOTSUP'].includes(error.code ?? '')) throw error;
   });
 }
 
+/** Takes the lock that keeps a second box out of the folder, and returns a function that releases it. */
 async function lockFolder(folder: string): Promise<() => void> {
   const lockName = join(folder, 'box');
-  // This is the file that `lockForWriting` creates and locks.
+  // This is the file that `keepLocked` creates and locks.
   const lockFile = `${lockName}.writer`;
   // Check permissions first. SQLite gives the same message for every failure to open a file, and silently opens an
   // unwritable file as read-only.
@@ -147,55 +151,4 @@ async function lockFolder(folder: string): Promise<() => void> {
       { cause },
     );
   }
-}
-
-/** Writes the connection details that local operator commands use to reach the running box. */
-export async function writeOperatorsFile(
-  { operatorsFile, secrets }: DataFolder,
-  {
-    accountsUrl,
-    certificateFile,
-    dbwriterPort,
-  }: Pick<OperatorsFile, 'accountsUrl' | 'certificateFile'> & { readonly dbwriterPort: number },
-): Promise<void> {
-  const connectionDetails: OperatorsFile = {
-    accountsUrl,
-    certificateFile,
-    dbwriterUrl: `http://127.0.0.1:${dbwriterPort}`,
-    operatorSecret: secrets.operatorToDbwriter,
-    signingSecret: secrets.tokenSigning,
-  };
-  await writeSecretFile(operatorsFile, JSON.stringify(connectionDetails), { replace: true });
-}
-
-/**
- * Creates a secret that the box's storage node shares with the token server, unless the node has one.
- * @param isOwn whether the node is the built-in storage service. After a restore, that service gets a new secret for
- * each of its past URLs (`addresses`), because the restored secrets may have been revoked.
- */
-export async function ensureStorageNodeSecret(
-  { secrets, secretsFolder }: DataFolder,
-  node: string | undefined,
-  { isOwn = false, addresses = [] }: { readonly isOwn?: boolean; readonly addresses?: readonly string[] } = {},
-): Promise<void> {
-  if (node === undefined) return;
-  const secret = await readJsonSecret(secrets.tokenSigning, signingSecretSchema);
-  const now = Date.now();
-  const restoreMarkerFile = join(dirname(secretsFolder), OLD_NODE_SECRETS_MARKER);
-  // Only `listed` secrets are stored per node. The other kinds are shared by all nodes or derived from one secret.
-  const hasPerNodeSecrets = secret.nodeSecrets.kind === 'listed';
-  const needsRenewal = isOwn && hasPerNodeSecrets && existsSync(restoreMarkerFile);
-  const updatedSecret = needsRenewal
-    ? withReplacedNodeSecrets(secret, new Set([...addresses, node]), now)
-    : withNodeSecret(secret, { node, now });
-  if (updatedSecret !== secret)
-    await writeSecretFile(secretFilePath(secrets.tokenSigning), JSON.stringify(updatedSecret), { replace: true });
-  if (needsRenewal) await rm(restoreMarkerFile);
-}
-
-/** Gives each node a new secret that is valid at once, and deletes the node's older secrets. */
-function withReplacedNodeSecrets(secret: SigningSecret, nodes: ReadonlySet<string>, now: number): SigningSecret {
-  let updated = secret;
-  for (const node of nodes) updated = withNewNodeSecret(updated, { node, now, from: now, others: 'dropped' });
-  return updated;
 }

@@ -1,9 +1,11 @@
 /**
- * Schema of `operators.json`, in which a box (the single-host deployment) publishes its connection details for local
- * operator commands.
+ * Defines and writes `operators.json`, in which a box (the single-host deployment) publishes its connection details for
+ * local operator commands.
  */
 
 import * as z from 'zod';
+import { writeSecretFile } from '../../platform/secret-file.ts';
+import type { SecretReferences } from './folder-secrets.ts';
 
 /** The file's name in the data folder of a box. */
 export const OPERATORS_FILE = 'operators.json';
@@ -20,3 +22,27 @@ export const operatorsFileSchema = z.strictObject({
   signingSecret: z.string(),
 });
 export type OperatorsFile = z.infer<typeof operatorsFileSchema>;
+
+interface FolderPaths {
+  readonly operatorsFile: string;
+  readonly secrets: SecretReferences;
+}
+
+interface RunningBox extends Pick<OperatorsFile, 'accountsUrl' | 'certificateFile'> {
+  readonly dbwriterPort: number;
+}
+
+/** Writes the connection details that local operator commands use to reach the running box. */
+export async function writeOperatorsFile(
+  { operatorsFile, secrets }: FolderPaths,
+  { accountsUrl, certificateFile, dbwriterPort }: RunningBox,
+): Promise<void> {
+  const connectionDetails: OperatorsFile = {
+    accountsUrl,
+    certificateFile,
+    dbwriterUrl: `http://127.0.0.1:${dbwriterPort}`,
+    operatorSecret: secrets.operatorToDbwriter,
+    signingSecret: secrets.tokenSigning,
+  };
+  await writeSecretFile(operatorsFile, JSON.stringify(connectionDetails), { replace: true });
+}

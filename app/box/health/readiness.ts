@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { writeRecordsMarker } from '../data-folder/data-checks.ts';
-import { writeOperatorsFile } from '../data-folder/data-folder.ts';
+import { writeOperatorsFile } from '../data-folder/operators-file.ts';
 import type { BoxPlan, Role } from '../plan/roles.ts';
 import { httpGet } from './health-checks.ts';
 import type { MonitoringContext } from './monitoring.ts';

@@ -2,7 +2,8 @@
 
 import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { openDataFolder, writeOperatorsFile } from '../../../app/box/data-folder/data-folder.ts';
+import { openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
+import { writeOperatorsFile } from '../../../app/box/data-folder/operators-file.ts';
 import { createSigningSecret } from '../../../app/domain/assignments/signing-secret.ts';
 import { identitySecretsOf } from '../../../cli/aws/secrets/identity.ts';
 import { environmentKeysTarget } from '../../../cli/aws/secrets/keys-target.ts';

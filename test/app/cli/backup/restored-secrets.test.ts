@@ -3,7 +3,8 @@
 import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { ensureStorageNodeSecret, openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
+import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
+import { ensureStorageNodeSecret } from '../../../../app/box/data-folder/storage-node-secret.ts';
 import { createSigningSecret } from '../../../../app/domain/assignments/signing-secret.ts';
 import { createKeyring } from '../../../../app/services/dbwriter/keyring.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
@@ -100,9 +101,9 @@ describe('restored storage node secrets', () => {
   const OWN = 'https://sync.example.org';
   const OTHER = 'https://node.example.org';
   const secretsAt = async (path: string) => JSON.parse(await readFile(join(path, SIGNING), 'utf8')).nodeSecrets.nodes;
-  const start = async (path: string, node = OWN, isOwn = true, addresses: readonly string[] = []) => {
+  const start = async (path: string, node = OWN, isBuiltIn = true, pastUrls: readonly string[] = []) => {
     const data = await openDataFolder(path);
-    await ensureStorageNodeSecret(data, node, { isOwn, addresses });
+    await ensureStorageNodeSecret(data, node, { isBuiltIn, pastUrls });
     data.unlock();
     return secretsAt(path);
   };
