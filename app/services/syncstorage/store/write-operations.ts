@@ -2,8 +2,12 @@
  * The operations of the SQLite record store by which clients write. They are generators: `yield promise` waits like
  * `await`, and a bare `yield` lets other users' requests run.
  *
- * Triggers copy each login that a write replaces or deletes to the user's password history. The calls to `history`
- * here only remove such copies.
+ * SQL triggers copy each login that a write replaces or deletes to the user's password history. The operations here
+ * only remove such copies, in three ways:
+ * - `eraseIfKeyChanged` removes all of them if the account's encryption key has changed, as after a password reset. It
+ *   runs before the write, so that a history never mixes copies under two keys.
+ * - `trim` removes the oldest ones, until the history is within its size limits.
+ * - `discard` removes all of them from an abandoned uid: one whose account was deleted or has moved to a new uid.
  */
 
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
@@ -12,7 +16,7 @@ import type { Caller, Target, Task, UserOperations } from '../ports.ts';
 import { areUploadsRevoked, checkUidNotRevoked } from '../rules.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Leases } from './leases.ts';
-import { hasHistory } from './password-history/recording.ts';
+import { isHistoryCollection } from './password-history/recording.ts';
 import type { HistoryRemoval } from './password-history/removal.ts';
 import { validateDeletion, validateUpload, type WriteCheckDependencies } from './write-checks.ts';
 import type { StorageWriter } from './writer.ts';
@@ -41,12 +45,13 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
     *upload(target, upload) {
       yield* prepareAccess(target);
       const addedBytes = validateUpload(deps, target, upload);
-      if (hasHistory(target.collection)) history.eraseIfKeyChanged(target);
+      const affectsHistory = isHistoryCollection(target.collection);
+      if (affectsHistory) history.eraseIfKeyChanged(target);
       // Deleting a collection frees quota at once, but its records stay on disk until they are cleaned up. To bound
       // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads help too.
       yield* cleaner.reclaim(target.uid, Math.max(addedBytes, 1));
       // The password history is trimmed before each upload, so only the latest writes can take it over its size limits.
-      if (hasHistory(target.collection)) yield* history.trim(target.uid);
+      if (affectsHistory) yield* history.trim(target.uid);
       recheckRevocation(deps, target);
 
       const { changes, batch, isLast, restoresOver } = upload;
@@ -72,7 +77,7 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       const { uid, collection } = target;
       const { ids } = deletion;
       validateDeletion(reader, target, deletion);
-      if (hasHistory(collection)) history.eraseIfKeyChanged(target);
+      if (isHistoryCollection(collection)) history.eraseIfKeyChanged(target);
       const time = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
       yield* finishCollectionWrite(deps, target);
       return time;
@@ -84,7 +89,7 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       history.eraseIfKeyChanged(caller);
       const time = atomically(() => {
         const modified = writer.deleteCollections(caller.uid);
-        discardHistoryOfUnusedUid(deps, caller);
+        discardHistoryOfAbandonedUid(deps, caller);
         return modified;
       });
       // A caller that passes no lease update, such as the operator, deletes the lease with the data.
@@ -101,19 +106,23 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
 }
 
 /**
- * Rejects an upload whose uid was revoked while the upload was paused. That can happen because administrative writes do
- * not wait in the user's queue.
+ * Rejects an upload whose uid was abandoned while the upload was paused. That can happen because the administrative
+ * write that records this in `revoked` does not wait for the user's running request.
  */
 function recheckRevocation({ revoked }: Dependencies, target: Target): void {
   checkUidNotRevoked(areUploadsRevoked(target, revoked.revokedAt(target.uid)));
 }
 
-/** Marks a batch as committed, without copying its records to the collection yet. @returns the batch's timestamp */
+/**
+ * Marks a batch as committed, without copying its records to the collection yet.
+ * @returns the batch's timestamp
+ */
 function* commitBatch(deps: Dependencies, target: Target, batchId: string): Task<number> {
   const { writer, writeLock } = deps;
   // Let other users' requests run between the batch's last records and its commit.
   yield;
-  // An operation that finds the database locked is restarted only before its first `yield`, so this one retries here.
+  // Retry while another program has locked the database. write-runner.ts does that by restarting the whole operation,
+  // but only if the operation has not paused yet, and this one just has.
   const waitForLockOrRethrow = writeLock.createWaiter();
   for (;;) {
     recheckRevocation(deps, target);
@@ -127,17 +136,21 @@ function* commitBatch(deps: Dependencies, target: Target, batchId: string): Task
 }
 
 /**
- * Makes a write durable, and then copies the records of the batch that it committed, if any, to their collection. The
- * copy needs no second flush, because it is repeated after a crash. It retries on a locked database like `commitBatch`.
+ * Completes an upload or a deletion in one collection:
+ * 1. Makes the write durable.
+ * 2. Applies the write's batch, if any, to the collection. The writer also stores a large upload or deletion as a
+ *    batch. This step needs no flush, because it is repeated after a crash.
+ * 3. Discards the password history if the uid is abandoned.
  */
 function* finishCollectionWrite(deps: Dependencies, target: Target): Task {
   const { writer, writeLock } = deps;
   yield* storeLeaseAndFlush(deps, target);
+  // The flush has paused the operation, so steps 2 and 3 retry on a locked database as `commitBatch` does.
   const waitForLockOrRethrow = writeLock.createWaiter();
   for (;;) {
     try {
       yield* writer.applyCommittedBatch(target.uid);
-      if (hasHistory(target.collection)) discardHistoryOfUnusedUid(deps, target);
+      if (isHistoryCollection(target.collection)) discardHistoryOfAbandonedUid(deps, target);
       return;
     } catch (error) {
       yield waitForLockOrRethrow(error);
@@ -147,21 +160,23 @@ function* finishCollectionWrite(deps: Dependencies, target: Target): Task {
 
 /**
  * Stores the caller's lease update, and makes it durable together with the preceding write. A crash between the two
- * transactions is safe: the client got no response, and the lease rules also check the stored records.
+ * transactions is safe: the client got no response, and the code that grants leases also checks the stored records.
  */
 function* storeLeaseAndFlush({ leases, flush }: Dependencies, caller: Caller): Task {
   try {
     leases.update(caller);
   } finally {
+    // The preceding write is already committed, so it is flushed even if the lease update fails.
     yield flush(caller.uid);
   }
 }
 
 /**
- * Removes the password history if the uid's account no longer uses that uid, so that deleted logins leave no copies.
- * Two callers still delete there: the operator's `purge` command, and a device with a token from before the revocation.
+ * Discards the password history of an abandoned uid, so that deleting its logins leaves no copies. Such a deletion
+ * comes from the operator's `purge` command, or from a device whose token was issued before the uid was abandoned.
  */
-function discardHistoryOfUnusedUid({ history, revoked }: Dependencies, caller: Caller): void {
+function discardHistoryOfAbandonedUid({ history, revoked }: Dependencies, caller: Caller): void {
+  // The operator's tokens are recognized by a reserved `validAt` value.
   const isOperator = caller.validAt === OPERATOR_VALID_AT;
   if (isOperator || areUploadsRevoked(caller, revoked.revokedAt(caller.uid))) history.discard(caller.uid);
 }

@@ -13,7 +13,7 @@ import { ERASE_ALL_HISTORIES, ROLLBACK_TRIGGERS } from './schema.ts';
 const KEYS_BYTES_MAX = 8192;
 
 /** Whether the collection's records can become versions. */
-export function hasHistory(collection: string): boolean {
+export function isHistoryCollection(collection: string): boolean {
   return collection === 'passwords' || collection === 'crypto';
 }
 
