@@ -1,4 +1,7 @@
-/** Finds what the sources would delete or replace in the deployed stacks, and which of their changes are refused. */
+/**
+ * Compares the sources (the stacks and settings that this deploy would apply) with what is deployed. Finds the
+ * resources that would be deleted or replaced, and the changes that must be refused.
+ */
 
 import { parseAccepted } from '../guard/accepted.ts';
 import { type Comparison, compareStacks, withReleaseRefusals } from '../guard/compare.ts';
@@ -10,23 +13,26 @@ import { asReturnedByAws, isUnusable, readStacks } from './deployed-stacks.ts';
 import { type DeployRecord, serviceImagesOf } from './record.ts';
 import type { Sources } from './sources.ts';
 
-/** Runs the comparison of `npm run guard`, against the deployed templates instead of those of a base commit. */
+/**
+ * Runs the comparison of `npm run guard`, against the deployed templates instead of those of a base commit.
+ * `record` is the deploy record, in which earlier deploys saved what they applied.
+ */
 export async function compareWithDeployed({ deployed, record }: AccountState, sources: Sources): Promise<Comparison> {
   const deployedPipelines = await readDeployedPipelines(sources);
-  // `regions/accepted-changes.txt` can also declare an environment as never deployed. Those lines are ignored here,
-  // because the account itself shows what is deployed.
+  // `neverDeployed` exempts environments from the comparison. It is empty, because the account shows what is deployed.
   const accepted = { resources: newlyAcceptedResources(record.value, sources), neverDeployed: [] };
   const before = [...deployed, ...deployedPipelines].map(comparable);
   const after = [...sources.stacks, ...sources.pipelineStacks].map(comparable);
-  const operatorSettings = { before: record.value.logSetup?.settings, after: sources.logSetup?.settings ?? {} };
+  // Operator settings, such as log retention, are applied by `picl-idp logs init`, so templates may not show them.
+  const operatorSettings = {
+    before: record.value.logSetup?.settings, // Undefined means unknown.
+    after: sources.logSetup?.settings ?? {}, // An environment without OpenSearch has none.
+  };
   const comparison = compareStacks({ before, after, operatorSettings }, accepted);
 
-  // Two Sync storage nodes are refused beside a release that supports only one. `withReleaseRefusals` asks about each
-  // image by name, but `comparable` has masked the names. So each side gives one result for all of its images.
-  const deployedSupportsTwoNodes = isKnownToSupportTwoNodes(deployed, record.value, sources);
-  return withReleaseRefusals(comparison, {
-    before: (_image) => deployedSupportsTwoNodes,
-    after: (_image) => sources.supportsTwoNodes === true,
+  return withTwoNodeRefusals(comparison, {
+    isSupportedBefore: deployedImagesSupportTwoNodes(deployed, record.value, sources),
+    isSupportedAfter: sources.supportsTwoNodes === true,
   });
 }
 
@@ -45,24 +51,36 @@ async function readDeployedPipelines({ pipelineStacks }: Sources): Promise<reado
   return pipelines;
 }
 
-/** Returns the resources in the lines that were added to `regions/accepted-changes.txt` since the last deploy. */
+/**
+ * Returns the resources whose deletion, replacement or refused change the operator has allowed for this deploy, by
+ * adding lines to `regions/accepted-changes.txt` since the last one.
+ */
 function newlyAcceptedResources(record: DeployRecord, sources: Sources): readonly string[] {
   const textAtLastDeploy = record.acceptedChanges;
   // Without the earlier text, no line is known to be new.
   if (textAtLastDeploy === undefined) return [];
-  return parseAccepted(textAtLastDeploy, sources.acceptedChanges).resources;
+  const addedSinceLastDeploy = parseAccepted(textAtLastDeploy, sources.acceptedChanges);
+  return addedSinceLastDeploy.resources;
 }
 
-/**
- * Whether the deployed stacks support two Sync storage nodes. An image counts as supporting them only if it belongs to
- * a release, in the deploy record or in the sources, that is marked so.
- */
-function isKnownToSupportTwoNodes(
+/** Adds a refusal if the deploy would run two Sync storage nodes beside a release that supports only one. */
+function withTwoNodeRefusals(
+  comparison: Comparison,
+  { isSupportedBefore, isSupportedAfter }: { isSupportedBefore: boolean; isSupportedAfter: boolean },
+): Comparison {
+  // These callbacks are called with each AMI id. `comparable` has masked the ids, so one result covers a whole side.
+  return withReleaseRefusals(comparison, { before: () => isSupportedBefore, after: () => isSupportedAfter });
+}
+
+/** Whether the deployed AMIs support two Sync storage nodes. An AMI counts only if its release is known to do so. */
+function deployedImagesSupportTwoNodes(
   deployed: readonly AssembledStack[],
-  { current, previous, rollout }: DeployRecord,
+  record: DeployRecord,
   sources: Sources,
 ): boolean {
-  const knownReleases = [current, previous, rollout?.from, sources].filter((release) => release !== undefined);
+  const releaseBeforeUnfinishedDeploy = record.rollout?.from;
+  const releases = [record.current, record.previous, releaseBeforeUnfinishedDeploy, sources];
+  const knownReleases = releases.filter((release) => release !== undefined);
   const twoNodeReleases = knownReleases.filter((release) => release.supportsTwoNodes);
   const twoNodeImages = twoNodeReleases.flatMap((release) => serviceImagesOf(release.stacks));
   return supportsTwoNodes(deployed, (image) => twoNodeImages.includes(image));
