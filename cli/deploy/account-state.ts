@@ -8,7 +8,7 @@ import { type DeployedStack, isInProgress, isUnusable } from './deployed-stacks.
 import { type FoundStacks, findStacks, requireTags, searchOtherRegions } from './environment-stacks.ts';
 import { type DeployRecord, isReplacingRelease, openRecord, type RecordStore } from './record.ts';
 import type { SchemaState } from './schema.ts';
-import { INSTANCE_LAYERS, updateFailure, waitUntilSettled } from './stack-operations.ts';
+import { INSTANCE_LAYERS, updateFailureMessage, waitUntilSettled } from './stack-operations.ts';
 
 /** Route 53 publishes its metrics only here, so every environment with clusters has alarms in this region. */
 const ROUTE_53_REGION = 'us-east-1';
@@ -45,7 +45,7 @@ export async function readAccountState(
   );
   // The killed deploy would have rolled back at this point.
   if (reverted !== undefined && isReplacingRelease(rollout) && rollout.rollbackCause === undefined)
-    await record.update({ rollout: { ...rollout, rollbackCause: updateFailure(reverted) } });
+    await record.update({ rollout: { ...rollout, rollbackCause: updateFailureMessage(reverted) } });
   return {
     deployed: stacks.filter(({ status }) => !isUnusable(status)),
     failed: stacks.filter(({ status }) => isUnusable(status)),

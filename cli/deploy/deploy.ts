@@ -8,6 +8,8 @@ import { updatedSecrets } from '../review/conditions.ts';
 import { findInterruptions } from '../review/interruptions.ts';
 import { type AccountState, readAccountState } from './account-state.ts';
 import { deployedVersion } from './archive.ts';
+import { deployStacks } from './cdk-deploy.ts';
+import { ignoredTagWarnings } from './cdk-options.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
 import { isInProgress } from './deployed-stacks.ts';
@@ -18,7 +20,7 @@ import { planAndRollBack } from './rollback-command.ts';
 import { nodesUnknownTo } from './rollback-plan.ts';
 import { followUpNotes, runRollout } from './rollout.ts';
 import { readSources, type Sources, uncommittedBakeFiles, writeSnapshots } from './sources.ts';
-import { deployStacks, ignoredTagWarnings, makeDeployable } from './stack-operations.ts';
+import { makeDeployable } from './stack-operations.ts';
 import { type Survey, surveyAccount } from './survey.ts';
 import { reportUnchanged } from './unchanged.ts';
 

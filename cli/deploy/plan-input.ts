@@ -9,13 +9,13 @@ import { releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import type { PlanInput, SetupNeeds } from '../plan/step.ts';
 import { refusalsIn } from '../review/refused.ts';
 import type { AccountState } from './account-state.ts';
+import { printedCdkOptions } from './cdk-options.ts';
 import { comparable } from './compare-deployed.ts';
 import type { Context } from './context.ts';
 import { isDeployed, readsStaleOutputs } from './deployed-stacks.ts';
 import { haveSameRelease } from './fingerprint.ts';
 import { haveSameImages } from './record.ts';
 import type { Sources } from './sources.ts';
-import { printedCdkOptions } from './stack-operations.ts';
 import type { StoreSurvey } from './store-state.ts';
 import type { SyncSurvey } from './sync-state.ts';
 

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { servingRegionsIn } from '../plan/plan.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { readAccountState } from './account-state.ts';
+import { deployStacks } from './cdk-deploy.ts';
 import type { Context } from './context.ts';
 import { haveSameRelease, RELEASE_LAYERS } from './fingerprint.ts';
 import { verifyRegion } from './health.ts';
@@ -14,7 +15,7 @@ import { findRouterFailures, ROUTER_BOOT_MS } from './log-routers.ts';
 import { isReplacingRelease, type Rollout, rolloutWithoutRelease } from './record.ts';
 import { isSelectedForSmokeTest } from './repeat-smoke-test.ts';
 import { checkRollback, unsafeRollbackMessage } from './rollback-checks.ts';
-import { deployStacks, makeDeployable } from './stack-operations.ts';
+import { makeDeployable } from './stack-operations.ts';
 import { writeAssembly } from './write-assembly.ts';
 
 /**

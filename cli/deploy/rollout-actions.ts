@@ -10,13 +10,14 @@ import type { Action } from '../plan/step.ts';
 import { runCli } from '../project/child.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import type { SyncNode } from '../topology/stores.ts';
+import { deployStacks } from './cdk-deploy.ts';
 import { BadRelease, type Context } from './context.ts';
 import { isDeployed } from './deployed-stacks.ts';
 import { deleteStack } from './failed-creation.ts';
 import { verifyRegion } from './health.ts';
 import { BOOT_TIMEOUT_MS } from './repeat-smoke-test.ts';
 import { afterMigrations } from './schema.ts';
-import { deployStacks, waitForRefreshes } from './stack-operations.ts';
+import { waitForRefreshes } from './stack-operations.ts';
 import type { Survey } from './survey.ts';
 import { recordedSyncNode, recordSyncNode } from './sync-state.ts';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { bootstrapCommand, TOOLKIT_STACK } from '../../cli/account-setup/bootstrap.ts';
 import { declaredSecrets } from '../../cli/aws/secrets/declared-secrets.ts';
-import { CDK_OPTIONS } from '../../cli/deploy/stack-operations.ts';
+import { CDK_OPTIONS } from '../../cli/deploy/cdk-options.ts';
 import { planDeploy } from '../../cli/plan/plan.ts';
 import { numberedScriptLines, type Step } from '../../cli/plan/step.ts';
 import { storesIn } from '../../cli/plan/store-steps.ts';

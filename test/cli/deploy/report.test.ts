@@ -1,8 +1,8 @@
 /** Tests when and how `picl-idp deploy` prints the commands of its plan. */
 
 import { expect, test } from '@jest/globals';
+import { printedCdkOptions } from '../../../cli/deploy/cdk-options.ts';
 import { createReporter, type Result } from '../../../cli/deploy/report.ts';
-import { printedCdkOptions } from '../../../cli/deploy/stack-operations.ts';
 import type { PrintedStep } from '../../../cli/plan/step.ts';
 
 const STEPS: readonly PrintedStep[] = [
