@@ -1,6 +1,9 @@
 /**
- * Loads and validates the environment definitions, so that other code can assume that they are valid. Recorded images
- * are AMIs that were built (baked) earlier and are listed in `recorded-images.json`. A "fault" is a validation error.
+ * Lists the environment definitions (`ENVIRONMENTS`) and validates them, so that other code can assume that they are
+ * valid. Each `load...` function uses that list; its `read...` counterpart takes the definitions as an argument.
+ *
+ * Recorded images are AMIs that were built (baked) earlier and are listed in `recorded-images.json`. A "fault" is a
+ * validation error.
  */
 
 import type * as z from 'zod';
@@ -36,17 +39,35 @@ export class EnvironmentsWrong extends Error {
 
 export interface Environments {
   readonly environments: readonly Environment[];
+  /** Without the placeholder AMI ids that stand for images that are not yet baked. */
   readonly recordedImages: RecordedImages;
-  /** The settings and units that the recorded images support. */
+  /** For each release in the recorded images, the settings and systemd units that it supports. */
   readonly releases: RecordedReleases;
 }
 
 /**
- * Loads all environments and their recorded images.
+ * Loads all environments with their recorded images and releases.
  * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function loadEnvironments(): Environments {
   return readEnvironments(ENVIRONMENTS, recordedImages);
+}
+
+/**
+ * Like `loadEnvironments`, for any definitions, images and releases.
+ * @param rawReleases @default - read from `regions/releases` under the working directory
+ */
+export function readEnvironments(
+  candidates: readonly unknown[],
+  rawImages: unknown,
+  rawReleases: unknown = readReleaseFiles(process.cwd()),
+): Environments {
+  throwIfInvalid(environmentFaults(candidates, rawImages, rawReleases));
+  return {
+    environments: candidates.map((candidate) => environmentSchema.parse(candidate)),
+    recordedImages: withoutPlaceholders(recordedImagesSchema.parse(rawImages)),
+    releases: recordedReleasesSchema.parse(rawReleases),
+  };
 }
 
 /**
@@ -67,32 +88,6 @@ export function readEnvironment(candidates: readonly unknown[], name: string): E
 }
 
 /**
- * Validates and parses environment definitions and recorded images.
- * @param releases the recorded releases. @default - read from `regions/releases` under the working directory
- * @throws EnvironmentsWrong that lists all validation errors.
- */
-export function readEnvironments(
-  candidates: readonly unknown[],
-  recorded: unknown,
-  releases: unknown = readReleaseFiles(process.cwd()),
-): Environments {
-  throwIfInvalid(environmentFaults(candidates, recorded, releases));
-  return {
-    environments: candidates.map((candidate) => environmentSchema.parse(candidate)),
-    recordedImages: withoutPlaceholders(recordedImagesSchema.parse(recorded)),
-    releases: recordedReleasesSchema.parse(releases),
-  };
-}
-
-/**
- * Returns the accounts and regions that bake images. It does not need any recorded image.
- * @throws EnvironmentsWrong that lists all validation errors.
- */
-export function loadBakeLocations(): readonly BakeLocation[] {
-  return bakeLocations(loadEnvironmentsWithoutImages());
-}
-
-/**
  * Loads all environments for the bake commands, which must work even if the recorded images are invalid.
  * @throws EnvironmentsWrong that lists all validation errors.
  */
@@ -107,32 +102,52 @@ export function readEnvironmentsWithoutImages(candidates: readonly unknown[]): r
 }
 
 /**
- * Validates environment definitions and returns one `path: got value, rule` line per error.
- * @param recorded the recorded images. If omitted, their rules are skipped.
- * @param recordedReleases @default - read from `regions/releases` under the working directory
+ * Returns the AWS accounts and regions that bake images. It does not need any recorded image.
+ * @throws EnvironmentsWrong that lists all validation errors.
+ */
+export function loadBakeLocations(): readonly BakeLocation[] {
+  return bakeLocations(loadEnvironmentsWithoutImages());
+}
+
+/**
+ * Validates environment definitions and returns one `path: got value, rule` line per error. The schemas check single
+ * fields, and the rules check what spans several fields or environments.
+ * @param rawImages the recorded images. If omitted, their rules are skipped.
+ * @param rawReleases @default - with `rawImages`, read from `regions/releases` under the working directory
  */
 export function environmentFaults(
   candidates: readonly unknown[],
-  recorded?: unknown,
-  recordedReleases: unknown = recorded === undefined ? {} : readReleaseFiles(process.cwd()),
+  rawImages?: unknown,
+  rawReleases?: unknown,
 ): readonly string[] {
-  const labels = candidates.map((_, index) => labelOf(candidates, index));
-  const validated = candidates.map((candidate, index) => validate(labels[index] ?? '', candidate, environmentSchema));
-  const images = recorded === undefined ? undefined : validate('recorded-images', recorded, recordedImagesSchema);
-  const releases = validate('releases', recordedReleases, recordedReleasesSchema);
-  const locations: readonly EnvironmentLocation[] = validated.flatMap(({ value }, index) =>
-    value === undefined ? [] : [locationOf(labels[index] ?? '', value)],
-  );
-  return [
-    ...validated.flatMap(({ faults }) => faults),
-    ...(images?.faults ?? []),
-    ...releases.faults,
-    ...brokenRules({ locations }, images?.value && { recordedImages: images.value, releases: releases.value ?? {} }),
-  ].map(faultLine);
+  const releases = validate('releases', releasesOrDefault(rawReleases, rawImages), recordedReleasesSchema);
+  const images = rawImages === undefined ? undefined : validate('recorded-images', rawImages, recordedImagesSchema);
+  const definitions = validateDefinitions(candidates);
+
+  const imageRuleInput = images?.value && { recordedImages: images.value, releases: releases.value ?? {} };
+  const ruleFaults = brokenRules({ locations: definitions.ruleInputs }, imageRuleInput);
+  const imageFaults = images?.faults ?? [];
+  return [...definitions.faults, ...imageFaults, ...releases.faults, ...ruleFaults].map(faultLine);
 }
 
-function locationOf(label: string, environment: Environment): EnvironmentLocation {
-  return { label, at: label, environment };
+function releasesOrDefault(rawReleases: unknown, rawImages: unknown): unknown {
+  if (rawReleases !== undefined) return rawReleases;
+  // Only the rules for images need the releases, so without images no file is read.
+  return rawImages === undefined ? {} : readReleaseFiles(process.cwd());
+}
+
+/** Checks each definition against the schema. `ruleInputs` has those whose types are correct. */
+function validateDefinitions(candidates: readonly unknown[]) {
+  const faults: Fault[] = [];
+  const ruleInputs: EnvironmentLocation[] = [];
+  for (const [index, candidate] of candidates.entries()) {
+    const label = labelOf(candidates, index);
+    const result = validate(label, candidate, environmentSchema);
+    faults.push(...result.faults);
+    // `at` is the path in error messages. It starts as the label, and each rule appends the field that it checks.
+    if (result.value !== undefined) ruleInputs.push({ label, at: label, environment: result.value });
+  }
+  return { faults, ruleInputs };
 }
 
 interface Validated<Value> {
@@ -148,9 +163,9 @@ function validate<Schema extends z.ZodType>(
 ): Validated<z.infer<Schema>> {
   const parsed = schema.safeParse(candidate);
   if (parsed.success) return { faults: [], value: parsed.data };
-  const { faults, isShaped: hasValidTypes } = schemaFaults(label, candidate, parsed.error.issues);
-  // The schemas transform nothing, so the rules can check the raw value as long as its types are correct.
-  return { faults, value: hasValidTypes ? (candidate as z.infer<Schema>) : undefined };
+  const { faults, isShaped } = schemaFaults(label, candidate, parsed.error.issues);
+  // The schemas transform nothing, so the rules can check the raw value if its types are correct (`isShaped`).
+  return { faults, value: isShaped ? (candidate as z.infer<Schema>) : undefined };
 }
 
 /** Labels an environment in error messages: by name, or by index if the name is missing or a duplicate. */
