@@ -1,7 +1,11 @@
 /**
- * Storage interfaces for accounts. Every service may use the reader; only the dbwriter service uses the writable store.
- * "Sealed" means encrypted. An account's generation increases with each new password, which revokes tokens of older
- * generations.
+ * Storage interfaces for accounts, and the limits that go with them. Every service may use the reader; only the
+ * dbwriter service uses the writable store. Terms in the names:
+ * - sealed: encrypted.
+ * - kill, dead: revoke, revoked. `deadAt` is the time to record for the revocation.
+ * - generation: increases with each new password, which revokes the tokens of older generations.
+ * - security record: one encrypted value with an account's second factor, recovery key and operator lock.
+ * - device command: a message from one device to another.
  */
 
 import { DEVICES_MAX } from '../domain/accounts/device-limit.ts';
@@ -46,14 +50,17 @@ export interface AccountKey {
  */
 export interface AccountReader extends MailReader {
   /**
-   * With `unconfirmed`, reads only the local region, so any result may be stale. Use it only before a conditional
-   * write.
+   * @param requester `'unconfirmed'` reads only the local region, which needs no requester. Any result may then be
+   * stale, so use it only before a conditional write.
    */
   accountByEmail(normalizedEmail: string, requester: Requester | 'unconfirmed'): Promise<AccountRecord | undefined>;
   accountByUid(uid: Hex, requester: Requester): Promise<AccountRecord | undefined>;
   /** Returns the stored row even if it is revoked. `app/storage/live-tokens.ts` decides whether it is valid. */
   sessionWithAccount(storedId: Hex, requester: Requester): Promise<TokenWithAccount<SessionRecord> | undefined>;
-  /** With `unconfirmed`, a token that the local region lacks is reported as missing. */
+  /**
+   * @param options `unconfirmed` reports a token as missing if the local region lacks it. Other reads, such as that of
+   * its account, may still check all regions, so `requester` is required.
+   */
   oneTimeTokenWithAccount(
     kind: OneTimeTokenKind,
     storedId: Hex,
@@ -77,45 +84,6 @@ export interface AccountReader extends MailReader {
   close(): Promise<void>;
 }
 
-export { DEVICES_MAX };
-
-/**
- * Maximum sessions and refresh tokens per account: one per device, plus 100. Beyond that, the least recently used is
- * evicted.
- */
-export const CREDENTIALS_MAX = DEVICES_MAX + 100;
-
-/**
- * Maximum sessions listed per account. It exceeds {@link CREDENTIALS_MAX}, because concurrent sign-ins can overshoot
- * that limit until the next sign-in evicts the excess.
- */
-export const SESSIONS_MAX = 1000;
-
-/** Maximum queued messages per device. */
-export const DEVICE_COMMANDS_MAX = 100;
-/** Maximum total characters in a device's queue, which is read in one request. */
-export const DEVICE_QUEUE_CHARACTERS_MAX = 1_600_000;
-
-/** Maximum queued messages per account. */
-const ACCOUNT_COMMANDS_MAX = 1000;
-/** Maximum queued characters per account: five full device queues. */
-const ACCOUNT_QUEUE_CHARACTERS_MAX = 8_000_000;
-
-interface QueueSize {
-  readonly count: number;
-  readonly characters: number;
-}
-
-/** Whether a new message must be rejected, given the queue sizes of its device and account. */
-export function isQueueFull({ device, account }: Record<'device' | 'account', QueueSize>): boolean {
-  return (
-    device.count >= DEVICE_COMMANDS_MAX ||
-    device.characters >= DEVICE_QUEUE_CHARACTERS_MAX ||
-    account.count >= ACCOUNT_COMMANDS_MAX ||
-    account.characters >= ACCOUNT_QUEUE_CHARACTERS_MAX
-  );
-}
-
 export interface NewPassword {
   readonly generation: number;
   readonly keysChangedAt: number;
@@ -131,8 +99,9 @@ export interface NewPassword {
 }
 
 /**
- * The operations from which commands are built. Each is atomic: if callers race, at most one succeeds. `events` are in
- * the feed before the operation is acknowledged, and are never delivered if it was not applied.
+ * The operations from which the dbwriter's commands are built. Each is atomic: if callers race, at most one succeeds.
+ * `events` are in the feed (the region's log of account events) before the operation is acknowledged, and are never
+ * delivered if it was not applied.
  */
 export interface AccountStore extends AccountReader, MailStore {
   sealedAccountByUid(uid: Hex, requester: Requester): Promise<SealedAccountRecord | undefined>;
@@ -140,8 +109,9 @@ export interface AccountStore extends AccountReader, MailStore {
   /** Reads the account with global consistency. Call it before rejecting a password. */
   confirmedAccount(account: AccountKey, requester: Requester): Promise<SealedAccountRecord | undefined>;
   /**
-   * Waits until the dbwriters of every serving region that is not fenced read all committed changes of an account, which
-   * need not exist. Idempotent. @returns the regions that did not confirm this in time.
+   * Waits until an account's committed changes are visible to the dbwriters of all regions, except a region that an
+   * operator has fenced (declared lost). The account need not exist. Idempotent.
+   * @returns the regions that did not confirm this in time.
    */
   replicateAccount(normalizedEmail: string): Promise<readonly string[]>;
 
@@ -157,8 +127,9 @@ export interface AccountStore extends AccountReader, MailStore {
   /**
    * Atomically writes all password fields, if the account still has `seenGeneration`. If callers race with the same
    * generation, exactly one gets `set`. This revokes the tokens, sessions and devices of the older generation.
-   * @param options `security` replaces the security record in the same write, and must keep its second factor. If the
-   * stored record is not `seen`, nothing is written and the result is `generation-moved`.
+   * @param options `security` replaces the security record in the same write, and must keep its second factor. Its
+   * `seen` is the record that the caller read.
+   * @returns `generation-moved`, without writing anything, if either the generation or that record has changed.
    */
   setPassword(
     account: AccountKey,
@@ -170,10 +141,11 @@ export interface AccountStore extends AccountReader, MailStore {
     },
   ): Promise<'set' | 'generation-moved' | 'unknown-account'>;
   /**
-   * Replaces the security record, if it still equals `seen`. If callers race with the same `seen`, even in different
-   * regions, at most one gets `set`. A deleted account gives `conflict` too.
-   * @param options `secondFactorAt` is when the record's second factor was turned on. A credential with a later
-   * `passwordOnlyAt` is read without its account.
+   * Replaces the security record, if it still equals `seen`, the one that the caller read. If callers race with the
+   * same `seen`, even in different regions, at most one gets `set`. A deleted account gives `conflict` too.
+   * @param options `secondFactorAt` is when the record's second factor was turned on. A region that lags behind may
+   * still accept the password alone after that time. Cassandra invalidates the sessions from such sign-ins:
+   * `sessionWithAccount` returns them without an account.
    */
   setSecurity(
     account: AccountKey,
@@ -184,9 +156,12 @@ export interface AccountStore extends AccountReader, MailStore {
       events: readonly AccountEvent[];
     },
   ): Promise<'set' | 'conflict'>;
-  /** Whether the store rejects releases that would ignore security records. Until then, none may be created. */
+  /**
+   * Whether security records may be created. Older releases would ignore them and accept a password alone, so this is
+   * true only once the schema version keeps those releases from starting. Always true on SQL.
+   */
   isSecurityEnabled(): Promise<boolean>;
-  /** Stores re-encrypted secrets, if the stored ones still equal `seen`. */
+  /** Stores re-encrypted secrets, if the stored ones still equal `seen`, the ones that the caller read. */
   resealSecrets(account: AccountKey, options: { seen: string; sealedSecrets: string }): Promise<void>;
   /** Stores the email spelling with which the password was verified, if the account still has that generation. */
   rememberSpelling(account: AccountKey, verifiedWith: { generation: number; spelling: string }): Promise<void>;
@@ -207,7 +182,7 @@ export interface AccountStore extends AccountReader, MailStore {
    * Lists up to `limit` normalized emails that follow `after` in the store's own order. It reads only this region, and
    * may include deleted accounts. Paging returns each account once, unless it is created or deleted meanwhile.
    * @param containing unless empty, selects the keys that contain any of these texts. That may scan all accounts, so it
-   * suits only a box.
+   * suits only a single-host deployment.
    */
   accountKeysAfter(
     after: string | undefined,
@@ -234,21 +209,21 @@ export interface AccountStore extends AccountReader, MailStore {
     storedId: Hex,
     options: { lastAccessAt: number; userAgent: string | null; syncedAt?: number },
   ): Promise<void>;
-  /** Revokes a session, and destroys its device and the device's messages. Idempotent. */
+  /** Revokes a session, and deletes its device and the device's messages. Idempotent. */
   killSession(storedId: Hex, options: { deadAt: number }): Promise<void>;
 
   /** Stores a token. For kinds that allow one token per account, this revokes the previous token. */
   createOneTimeToken(token: OneTimeTokenRecord, options: { normalizedEmail: string }): Promise<void>;
   /**
-   * Returns the `createdAt` of the newest forgot token that is neither used nor revoked, or null if there is none. It may
-   * have expired. Cassandra lacks this operation, because it cannot find these tokens by account.
+   * Returns the `createdAt` of the newest `passwordForgotToken` that is neither used nor revoked, or null if there is
+   * none. It may have expired. Cassandra lacks this operation, because it cannot find these tokens by account.
    */
   newestForgotTokenAt?(account: { readonly uid: Hex; readonly generation: number }): Promise<number | null>;
   /** Consumes a token. If callers race, at most one gets true. */
   takeOneTimeToken(kind: OneTimeTokenKind, storedId: Hex, options: { deadAt: number }): Promise<boolean>;
   /**
-   * Spends one try of a password forgot token; concurrent callers spend one each. The token stays valid at 0. Returns
-   * undefined if the token is invalid.
+   * Counts one attempt at the emailed code of a `passwordForgotToken`, by decrementing `triesLeft`. Concurrent callers
+   * count one each. The token stays valid at 0. Returns undefined if the token is invalid.
    */
   spendTry(storedId: Hex): Promise<{ triesLeft: number } | undefined>;
 
@@ -272,7 +247,7 @@ export interface AccountStore extends AccountReader, MailStore {
     | { outcome: 'session-has-device'; deviceId: Hex }
     | { outcome: 'dead-session' }
   >;
-  /** Atomically destroys the device and revokes its session. Also deletes the device's messages. */
+  /** Atomically deletes the device and revokes its session. Also deletes the device's messages. */
   killDevice(device: { uid: Hex; id: Hex }, options: { deadAt: number }): Promise<'destroyed' | 'unknown-device'>;
 
   /**
@@ -281,7 +256,9 @@ export interface AccountStore extends AccountReader, MailStore {
    */
   addDeviceCommand(command: Omit<DeviceCommandRecord, 'index' | 'givenAt'>): Promise<number | undefined>;
   /**
-   * Marks the messages with the `given` indexes as delivered, and deletes those that the device has `seen`. Idempotent.
+   * Records the progress of a device's queue. Idempotent.
+   * @param indexes `given` are the messages that were delivered to the device at `givenAt`; they are marked so. `seen`
+   * are those that the device has acknowledged; they are deleted.
    */
   acknowledgeDeviceCommands(
     device: Pick<DeviceRecord, 'uid' | 'id'>,
@@ -289,8 +266,8 @@ export interface AccountStore extends AccountReader, MailStore {
   ): Promise<void>;
 
   /**
-   * Atomically updates a counter, and returns the last result of `change`, which is called again on conflict. If a
-   * response is lost, the update may be applied twice, so a counter can be too high but never too low.
+   * Atomically updates a rate limit counter, and returns the last result of `change`, which is called again on
+   * conflict. If a response is lost, the update may be applied twice, so a counter can be too high but never too low.
    */
   changeLimit(
     key: string,
@@ -300,6 +277,7 @@ export interface AccountStore extends AccountReader, MailStore {
   /**
    * Acquires or renews a consumer's lease on this region's feed, and saves its checkpoint. If callers race, one gets
    * the lease until `heldUntil`, and the others get undefined.
+   * @param reader the consumer's name.
    * @param lease its `cursor` is the last processed event; undefined keeps the stored checkpoint.
    * @returns the cursor after which to continue.
    */
@@ -331,4 +309,45 @@ export interface PruneOptions {
   readonly eventsRetentionMs: number;
   /** Maximum rows removed per call, so that pruning never blocks writes for long. */
   readonly rowsMax: number;
+}
+
+// Limits per account and per device, which are the same in every store.
+
+export { DEVICES_MAX };
+
+/**
+ * Maximum credentials (sessions and refresh tokens) that an account keeps: one per device, plus 100. Beyond that, the
+ * least recently used is evicted.
+ */
+export const CREDENTIALS_MAX = DEVICES_MAX + 100;
+
+/**
+ * Maximum credentials that `sessionsOf` lists. It exceeds {@link CREDENTIALS_MAX}, because concurrent sign-ins can
+ * overshoot that limit until the next sign-in evicts the excess.
+ */
+export const SESSIONS_MAX = 1000;
+
+/** Maximum queued messages per device. */
+export const DEVICE_COMMANDS_MAX = 100;
+/** Maximum total characters in a device's queue, which is read in one request. */
+export const DEVICE_QUEUE_CHARACTERS_MAX = 1_600_000;
+
+/** Maximum queued messages per account. */
+const ACCOUNT_COMMANDS_MAX = 1000;
+/** Maximum queued characters per account: five full device queues. */
+const ACCOUNT_QUEUE_CHARACTERS_MAX = 8_000_000;
+
+interface QueueSize {
+  readonly count: number;
+  readonly characters: number;
+}
+
+/** Whether a new message must be rejected, given the queue sizes of its device and account. */
+export function isQueueFull({ device, account }: Record<'device' | 'account', QueueSize>): boolean {
+  return (
+    device.count >= DEVICE_COMMANDS_MAX ||
+    device.characters >= DEVICE_QUEUE_CHARACTERS_MAX ||
+    account.count >= ACCOUNT_COMMANDS_MAX ||
+    account.characters >= ACCOUNT_QUEUE_CHARACTERS_MAX
+  );
 }
