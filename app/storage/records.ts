@@ -1,6 +1,6 @@
 /**
  * The record types of the store. Times are epoch ms; ids and encrypted keys are hex. In field names, "sealed" means
- * encrypted.
+ * encrypted, and "dead" means revoked or used.
  */
 
 import type { Hex } from '../domain/accounts/hex.ts';
@@ -46,9 +46,15 @@ export interface AccountRecord {
 
 /**
  * An account with the data needed to check passwords, including the fields that only a dbwriter's keyring can decrypt.
+ * `SpelledAccount` adds the exact spelling of the email address with which the client salted the password.
  */
 export interface SealedAccountRecord extends AccountRecord, SpelledAccount {
-  /** Encrypted kA, wrapWrapKb and verifyHash, in this order, 32 bytes each. Always written together. */
+  /**
+   * Three values of 32 bytes each, encrypted and written together, in this order:
+   * - kA, an account key that is not protected by the password.
+   * - wrapWrapKb, which is kB encrypted twice with keys from the password: by the client, then by the server.
+   * - verifyHash, against which the password is checked.
+   */
   readonly sealedSecrets: string;
   /** The encrypted 16-byte email verification code, with an optional suffix (see `app/domain/accounts/sign-up-marks.ts`). */
   readonly sealedEmailCode: string;
@@ -78,21 +84,24 @@ export interface SessionRecord {
   /** The scopes of the refresh token; null for a session. */
   readonly scope: string | null;
   /**
-   * Set if the credential was issued from another credential instead of a password. It lists the chain of holders
-   * (signed-in clients) that led to this credential, as space-separated ids. The last id is this credential's holder.
-   * See `app/domain/oauth/holders.ts`.
+   * The signed-in browsers and apps through which access was passed on, as space-separated ids: first the one that
+   * signed in with the password, last the one that holds this credential. Set only if the credential was issued from
+   * another credential instead of a password.
    */
   readonly lineage?: string | undefined;
   /**
-   * The stored id of the authorization code that was exchanged for this credential. The value is `password-change` for
-   * a session that took over a phone's device record after a password change. Any other session that comes with a new
-   * password names the reset token or recent sign-in that set it, and inherits that token's passed second factor. A
-   * short-lived session has its `ShortLivedReason`.
+   * The request that created the credential, where later requests depend on that:
+   * - An OAuth code exchange: the code's stored id, so that a replay of the code can revoke the credential.
+   * - A password reset or change: the stored id of the reset token, or of the recent session, that set the password.
+   *   If that token has just passed the second factor, this session need not pass it again.
+   * - A password change on a phone, whose device record this session took over: the text `password-change` instead.
+   * - A sign-in for a short-lived session, such as for pairing: its `ShortLivedReason`.
    */
   readonly origin?: string | undefined;
   /**
-   * The time of the sign-in that this credential descends from, if that sign-in gave no code. SQL stores drop it,
-   * because their dbwriters never read a stale account.
+   * The time of the sign-in that this credential descends from, if that sign-in passed no second factor. If the account
+   * already had one by then, the sign-in reached a region that lagged behind, and the credential is invalid. SQL stores
+   * do not keep this field, because their dbwriters never read a stale account.
    */
   readonly passwordOnlyAt?: number | undefined;
   /** When the session was revoked. The row is retained, so that a late write cannot restore the session. */
@@ -128,18 +137,20 @@ export interface OneTimeTokenRecord {
   readonly generation: number;
   readonly createdAt: number;
   /**
-   * Depends on the kind, and is null for kinds not listed.
-   * keyFetchToken: the encrypted key bundle, in hex, and the stored id of the pending session that it waits for.
-   * pendingSession: the service to notify of the login, if any, or a `ShortLivedReason`.
-   * passwordForgotToken: the encrypted code, and the email as typed.
-   * accountResetToken: the email as typed, if known.
-   * authorizationCode: the grant, as JSON.
+   * Depends on the kind. Two parts are joined by a dot.
+   * - keyFetchToken: the encrypted key bundle, in hex. If the token works only while a certain session is valid, that
+   *   session's stored id follows.
+   * - pendingSession: the service to notify of the login, if any, or a `ShortLivedReason`.
+   * - passwordForgotToken: the token and its emailed code, encrypted together; then the email as typed, in hex.
+   * - accountResetToken: the email as typed, if known.
+   * - authorizationCode: the grant, as JSON.
+   * - passwordChangeToken: null.
    */
   readonly payload: string | null;
   /**
-   * passwordForgotToken: remaining code attempts, for display by clients.
-   * keyFetchToken: 1 if it was issued for the password alone. Older releases would misread that in the payload.
-   * Otherwise 0.
+   * For a passwordForgotToken, the remaining code attempts, for display by clients.
+   * A keyFetchToken has no attempts, and reuses this field as a flag: 1 if it was issued without a second factor. The
+   * flag is not in `payload`, because older releases could not parse it there. In all other cases the value is 0.
    */
   readonly triesLeft: number;
   readonly deadAt: number | null;
@@ -174,7 +185,7 @@ export interface DeviceCommandRecord {
   /** The sender's device id; null if the sender has no device. */
   readonly sender: Hex | null;
   readonly createdAt: number;
-  /** When the message was delivered to the device. */
+  /** When the message was delivered (given) to the device; null until then. */
   readonly givenAt: number | null;
 }
 
@@ -189,7 +200,11 @@ export interface TokenWithAccount<Token> {
   readonly account: AccountRecord | undefined;
 }
 
-/** An event about an account, for attached services. A `security` event, with `details.sealed`, is only for the journal. */
+/**
+ * An event about an account, for attached services: other systems, such as the token server, that keep data about it.
+ * They do not receive `security` events. Those carry the new `sealedSecurity` in `details.sealed` to the journal, the
+ * log from which account changes are reapplied after a restore from backup.
+ */
 export interface AccountEvent {
   readonly kind: 'verified' | 'login' | 'reset' | 'passwordChange' | 'delete' | 'security';
   readonly uid: Hex;
