@@ -1,6 +1,9 @@
 /**
  * Storage interfaces for Sync storage nodes and the assignment of users to them. Token servers use the reader;
  * dbwriters (the only service that writes) use the full store.
+ *
+ * A user's claims (`UserClaims`) are the values by which an outdated credential is recognized: `generation` increases
+ * with each new password, `keysChangedAt` with each new Sync key, and `clientState` is a hash of that key.
  */
 
 import type { KnownUser, UserClaims } from '../domain/assignments/decide-user.ts';
@@ -10,17 +13,17 @@ export interface ServiceUser {
   /** For example `sync-1.5`. */
   readonly service: string;
   /**
-   * The user's identifier, in the form of an email address, as certified by the identity provider. For our own
-   * accounts, this is `UID@HOST` with the host of the accounts service.
+   * The user's identifier, as certified by the identity provider. It has the form of an email address, but need not be
+   * a mailbox: for our own accounts, it is `UID@HOST` with the host of the accounts service.
    */
   readonly email: string;
 }
 
-/** A user's storage node and uid on that node. */
+/** A user's storage node and uid on that node. `KnownUser` adds the stored claims and `hasNode`. */
 export interface Assignment extends KnownUser {
   /** The user's numeric id on the node. It is never reused, even after the store is restored from a backup. */
   readonly uid: number;
-  /** The node's URL; only valid if `hasNode`. */
+  /** The node's URL. Ignore it if `hasNode` is false: the user was unassigned, or the node removed or revoked. */
   readonly node: string;
   /**
    * Version for optimistic locking. Every write changes it, and succeeds only if the caller read the current version.
@@ -37,8 +40,10 @@ export interface UserLookupResult {
 /** Every method may throw StoreUnavailable. */
 export interface AssignmentReader {
   /**
-   * Reads only the local region, so the result may be stale. That is enough to admit a user, and for rejections that
-   * `decideUser` treats as final. A token server on Cassandra also tries to confirm a user whose node is marked down.
+   * Reads the user in the local region, so the result may be stale. That is enough to admit a user, or to reject an
+   * outdated credential, which newer data cannot make valid.
+   * If the user's node is marked down, the user may have been moved off it, so the token server's Cassandra reader
+   * then tries a read across regions too.
    */
   findUser(user: ServiceUser): Promise<UserLookupResult>;
   ping(): Promise<void>;
@@ -50,13 +55,16 @@ export interface NodeRecord {
   readonly node: string;
   /** Number of users that may be assigned to the node. */
   readonly capacity: number;
-  /** Users assigned to the node. Users who have left do not count, even while the node still has their data. */
+  /** Number of users assigned to the node. Former users count only after `recountNodes` was called with `node`. */
   readonly load: number;
   /** A closed node accepts no new users. */
   readonly closed: boolean;
   /** The node is unreachable: it accepts no new users, and purges skip it. */
   readonly down: boolean;
-  /** Users who were assigned to the node up to this time are reassigned. Epoch ms; 0 if the node was never revoked. */
+  /**
+   * Revoking a node, for example after a compromise, invalidates all assignments made to it up to this time (epoch ms,
+   * or 0 for none). Those users get a new uid at their next sign-in, and the node stays in use.
+   */
   readonly revokedAt: number;
 }
 
@@ -77,19 +85,26 @@ export interface UserRename {
 }
 
 /**
- * Operations are atomic unless noted. If callers race with the same version of a user (`seen`), at most one succeeds.
- * The others get `moved`, which means a version conflict.
+ * Operations are atomic unless noted. `seen` is the assignment that the caller read. If callers race with the same
+ * `seen`, at most one succeeds.
  */
 export interface AssignmentStore extends AssignmentReader {
-  /** Reads the user with global consistency. */
+  /** Like `findUser`, but with global consistency, so the result is not stale. */
   confirmedUser(user: ServiceUser, requester: Requester): Promise<UserLookupResult>;
-  /** Increases `generation` and `keysChangedAt`, if the user has not changed since `seen`. */
+  /**
+   * Raises the user's stored `generation` and `keysChangedAt` to those in `claims`.
+   * @returns `moved` for a version conflict: the user has changed since `seen`.
+   */
   raiseUser(user: ServiceUser, options: { seen: Assignment; claims: UserClaims }): Promise<'raised' | 'moved'>;
   /**
-   * Gives the user a new uid, if the user has not changed since `seen`. The node is `node` if given, else the user's
-   * current node, else one of the two least utilized. Users of a revoked node keep their slot on it until they are
-   * reassigned. The uid is at least `minUid`, and so are later ones, except those that another dbwriter has already
-   * reserved.
+   * Gives the user a new uid, on the first of these nodes that applies:
+   * 1. `node`, if given.
+   * 2. The user's current node, if the assignment is still valid.
+   * 3. One of the two least utilized nodes. A revoked node qualifies for its own users even if it is full, because its
+   *    load still includes them.
+   * @param options `minUid` is a lower bound for this uid and for later ones. On Cassandra, other dbwriters first use
+   * up the blocks of uids that they have already reserved.
+   * @returns `moved` for a version conflict: the user has changed since `seen`.
    */
   assignUser(
     user: ServiceUser,
@@ -100,9 +115,9 @@ export interface AssignmentStore extends AssignmentReader {
     | { readonly outcome: 'no-capacity' }
     | { readonly outcome: 'unknown-node' }
   >;
-  /** Permanently revokes a user's credentials for all services. */
+  /** Blocks a user permanently: all present and future credentials are rejected, for all services. */
   retireUser(email: string): Promise<'retired' | 'unknown-user'>;
-  /** Revokes a user's credentials that are older than `generation`, for all services. */
+  /** Invalidates a user's credentials that are older than `generation`, for all services. */
   endOlderCredentials(email: string, options: { generation: number }): Promise<void>;
   /** Removes the user's node assignment. The next sign-in creates a new one. */
   unassignUser(user: ServiceUser): Promise<'unassigned' | 'unknown-user'>;
@@ -128,16 +143,17 @@ export interface AssignmentStore extends AssignmentReader {
     options: { node: string; after?: string | undefined; usersMax: number },
   ): Promise<{ readonly unassigned: number; readonly next: string | undefined }>;
 
-  /** Lists the data of users who left a node before `leftBefore`, oldest first. */
+  /** Lists the data to purge: that of users who left a node before `leftBefore`, oldest first. */
   leftData(
     service: string,
     options: { leftBefore: number; after?: string | undefined; rowsMax: number },
   ): Promise<readonly LeftData[]>;
-  /** Removes the entries of purged data. */
+  /** Removes an entry from the `leftData` list, once its data has been purged from the node. */
   forgetData(service: string, data: Pick<LeftData, 'uid' | 'cursor'>): Promise<void>;
   /**
-   * Recomputes the load of all nodes, which a dbwriter crash can leave too high. If `node` is given, its load also
-   * counts former users whose data is not yet purged, because operators need to know that before they remove the node.
+   * Recomputes the load of all nodes, which a dbwriter crash can leave too high. With `node`, recomputes only that
+   * node's load, and includes former users whose data is not yet purged: operators need that number before they remove
+   * the node.
    */
   recountNodes(scope: { readonly service: string; readonly node?: string | undefined }): Promise<void>;
 
@@ -157,6 +173,7 @@ export interface AssignmentStore extends AssignmentReader {
    * Records that the data of a node's current and former users has moved to another node, under the same uids. Users of
    * a revoked node still get new uids. Recount the loads afterwards. On Cassandra, repeat an interrupted call to
    * complete it.
+   * @returns `moved` on success. It does not mean a version conflict here.
    */
   moveNodeUsers(service: string, nodes: { from: string; to: string }): Promise<'moved' | 'unknown-node'>;
 }
