@@ -115,7 +115,10 @@ export function withoutAwsSettings(environment: NodeJS.ProcessEnv): NodeJS.Proce
   return { ...Object.fromEntries(nonAwsVariables), AWS_CONFIG_FILE: devNull, AWS_SHARED_CREDENTIALS_FILE: devNull };
 }
 
-/** One line from `serve.py`: the call's ID, and either the API result (`answer`) or an AWS error (`fault`). */
+/**
+ * One line from `serve.py`, which `server.py` starts: the call's ID, and either the API result (`answer`) or an AWS
+ * error (`fault`).
+ */
 const responseSchema = z.object({
   id: z.number(),
   answer: z.unknown().optional(),
