@@ -11,7 +11,7 @@ export const RELEASES_FOLDER = 'regions/releases';
 export const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
 
 /**
- * The ID of the first release (commit a014994). That version recorded its AMIs without a release ID, so an AMI without
+ * The ID of the first release (0.1.0). That version recorded its AMIs without a release ID, so an AMI without
  * one is assumed to contain this release. That version wrote no release file either, so this repository provides the
  * file.
  */

@@ -1,4 +1,4 @@
-/** The storage service of 0fb4384, which knows no leases, shares its databases with the current one. */
+/** The storage service of 0.7.0, which knows no leases, shares its databases with the current one. */
 
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
@@ -23,7 +23,7 @@ function releasedProgram(): string {
 const holderOn = (service: StorageProcess) => service.user(1, { salt: 'holder' });
 const readAsOther = async (service: StorageProcess) => (await service.user(1)('GET', META)).status;
 
-test('on SQLite, a lease survives a crash, and 0fb4384 finishes the sync after a rollback', async () => {
+test('on SQLite, a lease survives a crash, and 0.7.0 finishes the sync after a rollback', async () => {
   await using cleanup = new AsyncDisposableStack();
   const current = cleanup.adopt(await startStorageProcess(), async ({ stop }) => void (await stop()));
   await holderOn(current)('PUT', META, UNFINISHED);

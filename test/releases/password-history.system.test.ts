@@ -1,4 +1,4 @@
-/** Rolls a box with a password history back to 0fb4384, which knows none, and upgrades it again. */
+/** Rolls a box with a password history back to 0.7.0, which knows none, and upgrades it again. */
 
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
@@ -41,7 +41,7 @@ async function prepareReleases() {
   };
 }
 
-test('what 0fb4384 deletes leaves no version, and the next upgrade erases the earlier ones', async () => {
+test('what 0.7.0 deletes leaves no version, and the next upgrade erases the earlier ones', async () => {
   const { dataFolder, onCurrent, onReleased } = await prepareReleases();
   const users = await onCurrent(async (box) => {
     const create = (name: string) => createUserWithVersion(box, name);
@@ -77,7 +77,7 @@ test('what 0fb4384 deletes leaves no version, and the next upgrade erases the ea
   });
 });
 
-test('a restore by 0fb4384 does not bring erased versions back', async () => {
+test('a restore by 0.7.0 does not bring erased versions back', async () => {
   const { program, dataFolder, onCurrent } = await prepareReleases();
   const backup = join(tempDir(), 'backup.tar.gz');
   const runReleased = async (command: string) =>

@@ -87,7 +87,7 @@ describe('a box with a recorded image', () => {
   test('of the current release is set to use separate processes', () =>
     expect(boxSettingsFor(RELEASE_OF_SOURCES)).toMatchObject({ BOX_SEPARATE_PROCESSES: 'true' }));
 
-  test('of release 107c95a, which always uses them, gets only settings that it knows', () => {
+  test('of release 0.5.0, which always uses them, gets only settings that it knows', () => {
     const release = readsOf('107c95a');
     const settings = boxSettingsFor(release);
     expect(settings).toMatchObject({ BOX_PRODUCTION: 'true' });

@@ -12,7 +12,7 @@ import { fileOf, unpack } from './released.ts';
 
 const ANA = 'a0'.repeat(16);
 
-test('a597e2b serves, backs up and restores a server with notes, which survive with the last sync', async () => {
+test('0.6.0 serves, backs up and restores a server with notes, which survive with the last sync', async () => {
   await using cleanup = new AsyncDisposableStack();
   const accounts = cleanup.adopt(await startAccountsStandIn(), ({ stop }) => void stop());
   const parent = tempDir();
@@ -60,7 +60,7 @@ test('a597e2b serves, backs up and restores a server with notes, which survive w
   expect((await upgraded.call('users')).body.users).toMatchObject([{ note: 'Ana’s laptop', lastUploadAt }]);
 }, 180_000);
 
-test('a note of 0fb4384 is shown after an upgrade, and after a restore of its backup', async () => {
+test('a note of 0.7.0 is shown after an upgrade, and after a restore of its backup', async () => {
   await using cleanup = new AsyncDisposableStack();
   const accounts = cleanup.adopt(await startAccountsStandIn(), ({ stop }) => void stop());
   const parent = tempDir();

@@ -30,7 +30,7 @@ export interface FixtureUser {
   /** The uid assigned by the token server. */
   readonly sync_uid?: number;
   readonly sync_node?: string;
-  /** Sync records by collection, sorted by id. Release a014994 had no storage service. */
+  /** Sync records by collection, sorted by id. Release 0.1.0 had no storage service. */
   readonly records?: Records;
 }
 

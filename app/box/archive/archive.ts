@@ -135,7 +135,7 @@ async function* withoutAppleDoubles(files: AsyncIterable<TarFile>): AsyncGenerat
 /**
  * Rejects a duplicate entry, an entry beyond the file limit, and an entry that the manifest does not list.
  * @param contents the manifest, if it has been read. The manifest is the first entry, except in backups of an older
- * release (commit 3c2abfa).
+ * release (0.2.0).
  */
 function checkIsExpected(
   name: string,

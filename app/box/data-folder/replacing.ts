@@ -222,7 +222,7 @@ function preserveReplacedFiles(staging: string, destination: string): readonly s
 }
 
 /**
- * Lists the files to install. SQLite's auxiliary files are excluded, because an older release (commit 3c2abfa) could
+ * Lists the files to install. SQLite's auxiliary files are excluded, because release 0.2.0 could
  * stage an empty write-ahead log without its database.
  */
 function stagedFiles(staging: string): readonly string[] {

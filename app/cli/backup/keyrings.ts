@@ -31,7 +31,7 @@ export async function readFolderKeyring(folder: string): Promise<SealingKeyring 
 /**
  * Chooses the keyring. A keyring that decrypts the data folder's newer accounts is preferred. If only the keyring was
  * lost, the restore can then keep those accounts instead of replacing them with the backup's.
- * A backup may lack the keyring or contain undecryptable accounts, because an older release (commit 3c2abfa) did not
+ * A backup may lack the keyring or contain undecryptable accounts, because release 0.2.0 did not
  * verify its backups.
  * @param options `staging` is the unpacked backup, and `folder` is the data folder
  * @throws BackupRefused if no keyring decrypts any account

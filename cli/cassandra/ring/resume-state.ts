@@ -16,7 +16,7 @@ export type ResumeState =
   | 'upgrade:sstables';
 
 /**
- * Maps the free-text states that an older release (commit 3c2abfa) stored to the current codes. The patterns quote that
+ * Maps the free-text states that release 0.2.0 stored to the current codes. The patterns quote that
  * release's wording and must not change. The first match applies.
  */
 const LEGACY_STATES: readonly (readonly [RegExp, ResumeState])[] = [

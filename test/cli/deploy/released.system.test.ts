@@ -80,7 +80,7 @@ test.each([
   1_200_000,
 );
 
-test('from a597e2b, first without and then with a second storage node', async () => {
+test('from 0.6.0, first without and then with a second storage node', async () => {
   await using cleanup = new AsyncDisposableStack();
   const project = cleanup.adopt(await openProject(environmentSchema.parse(mysqltest)), ({ close }) => close());
   // Unlike the fixture, the released sample has a serverless Sync database.

@@ -1,4 +1,4 @@
-/** Continues from the templates of 50ec2a2, whose topic policies SNS rejects. */
+/** Continues from the templates of 0.4.0, whose topic policies SNS rejects. */
 
 import { expect, jest, test } from '@jest/globals';
 import { readBaseSnapshots } from '../../../cli/guard/base.ts';

@@ -377,13 +377,13 @@ test.each(RELEASES)('the command moves the data folder of %s', async (release) =
   const names = { from: { kind: 'box', argument: 'sqlite' }, to: { kind: 'env', argument: 'prod' } } as const;
   const flags = { open: true, overwrite: false, undo: false, json: false };
   await moveAndPrint({ ...names, ...flags, data: folder }, { log: onNotice, error: onNotice }, checkout);
-  // Release a014994 has no Sync data, and the stand-in for the accounts store needs no tunnel.
+  // Release 0.1.0 has no Sync data, and the stand-in for the accounts store needs no tunnel.
   if (release !== 'a014994') expect(notices[0]).toMatch(/^Expected pause: .* and 1 MB of Sync data through a Session/);
   expect(notices.at(-1)).toMatch(/^records +\d+ {2}[0-9a-f]{32}$/m);
   await asDbwriter(environment, async (store) => {
     for (const { uid, sync_uid, records } of usersOf(release)) {
       if (sync_uid === undefined) continue;
-      // Release a014994 had no storage service, so its users stay on their external node.
+      // Release 0.1.0 had no storage service, so its users stay on their external node.
       const node = release === 'a014994' ? 'http://127.0.0.1:8000' : CLUSTER_NODE;
       expect(await findUser(store, `${uid}@127.0.0.1:${port}`)).toMatchObject({ uid: sync_uid, node, hasNode: true });
       for (const [name, expected] of Object.entries(records ?? {})) {

@@ -116,7 +116,7 @@ describe('a real record', () => {
   const withoutSync = { 'prod.shape.twoRegions.sync': undefined };
   const settingsIn = (stacks: readonly AssembledStack[]) => JSON.stringify(stacks.map(({ template }) => template));
 
-  test('of a014994, which names no release, gets only the settings that this release reads', () => {
+  test('of 0.1.0, which names no release, gets only the settings that this release reads', () => {
     const changes = {
       ...withoutSync,
       'recorded-images.service[0].release': undefined,
@@ -133,7 +133,7 @@ describe('a real record', () => {
       /the release has no picl-idp-syncstorage\.service.*bake new images first/s,
     ));
 
-  test('of 3c2abfa is deployable', () => {
+  test('of 0.2.0 is deployable', () => {
     const stacks = stacksAfter({ ...withoutSync, 'releases.aaaaaaaaaaaa': secondRelease }, 'prod');
     expect(rejected(stacks)).toEqual([]);
     expect(settingsIn(stacks)).toContain('DBWRITER_JOURNAL');

@@ -7,7 +7,7 @@ import { readsOf } from '../../releases/released.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 
-/** Prod with images of release a014994, which had no log agent and no log router: all of them, or only those of Cassandra nodes. */
+/** Prod with images of release 0.1.0, which had no log agent and no log router: all of them, or only those of Cassandra nodes. */
 function prodOnFirstRelease(kinds: readonly ('service' | 'ring')[]): readonly AssembledStack[] {
   const first = 'f'.repeat(12);
   const records = Object.fromEntries(kinds.map((kind) => [`recorded-images.${kind}[0].release`, first]));

@@ -148,7 +148,7 @@ test.each(releasesWith('box.tar.gz'))(
   },
 );
 
-test('a597e2b keeps using the history, and its admin token survives the next upgrade', async () => {
+test('0.6.0 keeps using the history, and its admin token survives the next upgrade', async () => {
   unpack(fileOf('a597e2b', 'data.tar.gz'), root);
   await start();
   await untilLogged(WRITTEN);

@@ -269,7 +269,7 @@ test('warns once if the file system lets others read the archives', async () => 
   expect(warnings()).toHaveLength(1);
 });
 
-test('the backup of 0fb4384 counts, and expires', async () => {
+test('the backup of 0.7.0 counts, and expires', async () => {
   rmSync(box.folder, { recursive: true });
   unpack(fileOf('0fb4384', 'data.tar.gz'), root);
   cpSync(fileOf('0fb4384', 'nightly'), folder, { recursive: true });
@@ -281,7 +281,7 @@ test('the backup of 0fb4384 counts, and expires', async () => {
   expect(files()).toEqual([name]);
 });
 
-describe('on the folders of a597e2b', () => {
+describe('on the folders of 0.6.0', () => {
   const released = 'picl-idp-2027-01-01T013611Z-7a47ab03.tar.gz';
   beforeEach(() => {
     rmSync(box.folder, { recursive: true });

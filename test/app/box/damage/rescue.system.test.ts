@@ -197,7 +197,7 @@ test('on a terminal, nothing changes without a yes', async () => {
   expect([reply('y\n').status, findCopies()]).toEqual([0, []]);
 });
 
-test('a copy that 0fb4384 has saved causes only a warning, and can be restored', async () => {
+test('a copy that 0.7.0 has saved causes only a warning, and can be restored', async () => {
   const programs = tempDir();
   for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('0fb4384', archive), programs);
   const released = { command: [process.execPath, join(programs, 'picl-idp.js'), 'start'] as const };

@@ -131,7 +131,7 @@ test.each<[string, readonly string[]]>([
   ]);
 });
 
-test('the empty write-ahead log that release 3c2abfa staged does not replace that of the accounts', async () => {
+test('the empty write-ahead log that release 0.2.0 staged does not replace that of the accounts', async () => {
   write(folder.path, OLD);
   write(join(folder.path, 'restore.ready'), { ...STAGED, 'accounts.sqlite-wal': '', 'accounts.sqlite-shm': '' });
   completeRestore(folder.path);

@@ -44,7 +44,7 @@ function execute(name: string, sql: string): void {
   database.close();
 }
 
-/** Archives the folder without any check, as release 3c2abfa did. */
+/** Archives the folder without any check, as release 0.2.0 did. */
 async function packUnchecked(): Promise<void> {
   const secrets = (await readdir(at('secrets'))).map((name) => `secrets/${name}`);
   const names = ['accounts.sqlite', 'records.sqlite', ...secrets];

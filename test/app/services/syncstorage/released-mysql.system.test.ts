@@ -1,4 +1,4 @@
-/** Opens the Sync database that 50ec2a2 wrote on MySQL. */
+/** Opens the Sync database that 0.4.0 wrote on MySQL. */
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
@@ -12,7 +12,7 @@ import { NODE, START, serveStore } from './support/storage-service.ts';
 const { server, settings, setUp, sql } = useMysqlRecords();
 const fixture = JSON.parse(readFileSync(fileOf('50ec2a2', 'sync-mysql.json'), 'utf8'));
 
-test('records, open batches and revocations survive the migration, which 50ec2a2 tolerates', async () => {
+test('records, open batches and revocations survive the migration, which 0.4.0 tolerates', async () => {
   for (const { name, definition, columns, rows } of fixture.tables) {
     await sql(`drop table ${name}`);
     await sql(definition);
