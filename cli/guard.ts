@@ -105,7 +105,7 @@ function compareWithBases(baseOption: string | undefined, folder: string) {
   return { newest, all: [newest, ...earlier] };
 }
 
-/** Adds the findings that templates cannot show: whether the release in each AMI supports two Sync storage nodes. */
+/** Adds the findings that templates cannot show: whether the release in each AMI supports two storage nodes. */
 function addReleaseFindings({ base, comparison }: BaseComparison, folder: string): BaseComparison {
   const support = twoNodeSupportOf({ before: releasesAt(base, folder), after: releasesInWorkingTree(folder) });
   return { base, comparison: withReleaseRefusals(comparison, support) };

@@ -84,7 +84,7 @@ export const prod = {
       logRouters: { instanceType: 't4g.small', machines: 2 },
       ring: { instanceType: 'm7g.xlarge', volumeGiB: 200, replicationFactor: 3 },
       witness: { region: 'us-east-2', instanceType: 'r7g.large', volumeGiB: 50 },
-      // A Sync storage node in each serving region. See docs/aws/sync-on-aws.md for their cost.
+      // A storage node in each serving region. See docs/aws/sync-on-aws.md for their cost.
       sync: {
         nodePerRegion: true,
         instanceType: 'c7g.medium',

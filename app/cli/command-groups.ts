@@ -64,7 +64,7 @@ const GROUPS: readonly CommandGroup[] = [
     },
   },
   {
-    heading: 'Manage keys and Sync storage nodes:',
+    heading: 'Manage keys and storage nodes:',
     summaries: {
       keys: 'create and rotate signing keys and certificates',
       nodes: 'add and change the nodes that store Sync data',

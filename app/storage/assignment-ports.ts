@@ -1,5 +1,5 @@
 /**
- * Storage interfaces for Sync storage nodes and the assignment of users to them. Token servers use the reader;
+ * Storage interfaces for storage nodes and the assignment of users to them. Token servers use the reader;
  * dbwriters (the only service that writes) use the full store.
  *
  * A user's claims (`UserClaims`) are the values by which an outdated credential is recognized: `generation` increases

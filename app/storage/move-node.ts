@@ -1,4 +1,4 @@
-/** Moves a Sync storage node's users and settings to its new URL. Safe to rerun after an interruption. */
+/** Moves a storage node's users and settings to its new URL. Safe to rerun after an interruption. */
 
 import { SYNC_SERVICE } from '../domain/assignments/services.ts';
 import type { AssignmentStore, NodeRecord } from './assignment-ports.ts';

@@ -1,4 +1,4 @@
-/** Estimates how many users one Sync storage node serves, for `picl-idp cost` and `sync evacuate`. */
+/** Estimates how many users one storage node serves, for `picl-idp cost` and `sync evacuate`. */
 
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

@@ -51,7 +51,7 @@ export function alarmsToWatch({ checks, quietAlarms }: AlarmBaseline): readonly 
 }
 
 /**
- * Adjusts the baselines of an environment with two Sync storage nodes. The users of a failing node fail over to the
+ * Adjusts the baselines of an environment with two storage nodes. The users of a failing node fail over to the
  * other one, which responds with 503. So if a node may have been failing before the deploy, this removes the storage
  * 5xx alarms from every region's baseline, and they do not count against the release.
  */

@@ -76,7 +76,7 @@ function inferSchemaVersions(
   schemasInUse: readonly SchemaState[],
 ): Partial<SchemaVersions> {
   const versions: Partial<Record<Store, number>> = {};
-  // With two Sync storage nodes, the `sync` store appears twice. In ascending order, the higher version is set last.
+  // With two storage nodes, the `sync` store appears twice. In ascending order, the higher version is set last.
   const ascending = schemasInUse.toSorted((left, right) => left.required - right.required);
   for (const { store, required } of ascending) versions[store] = Math.max(required, inferSchemaVersion(stacks, store));
   return versions;

@@ -63,7 +63,7 @@ function newlyAcceptedResources(record: DeployRecord, sources: Sources): readonl
   return addedSinceLastDeploy.resources;
 }
 
-/** Adds a refusal if the deploy would run two Sync storage nodes beside a release that supports only one. */
+/** Adds a refusal if the deploy would run two storage nodes beside a release that supports only one. */
 function withTwoNodeRefusals(
   comparison: Comparison,
   { isSupportedBefore, isSupportedAfter }: { isSupportedBefore: boolean; isSupportedAfter: boolean },
@@ -72,7 +72,7 @@ function withTwoNodeRefusals(
   return withReleaseRefusals(comparison, { before: () => isSupportedBefore, after: () => isSupportedAfter });
 }
 
-/** Whether the deployed AMIs support two Sync storage nodes. An AMI counts only if its release is known to do so. */
+/** Whether the deployed AMIs support two storage nodes. An AMI counts only if its release is known to do so. */
 function deployedImagesSupportTwoNodes(
   deployed: readonly AssembledStack[],
   record: DeployRecord,

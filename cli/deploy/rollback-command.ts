@@ -109,7 +109,7 @@ function printPlan(
   });
 }
 
-/** Warns about the Sync storage nodes that were added after the target release. A rollback does not remove them. */
+/** Warns about the storage nodes that were added after the target release. A rollback does not remove them. */
 function addedSyncNodeWarnings(deployed: readonly AssembledStack[], target: Archive): readonly string[] {
   const nodes = syncNodesIn(deployed);
   const addedNodes = nodes.filter(({ url }) => !hasSyncNode(target.stacks, url));

@@ -34,7 +34,7 @@ interface StoreCommand extends Command {
 }
 
 interface SyncCommand extends Command {
-  /** The Sync storage node to work on. */
+  /** The storage node to work on. */
   readonly node: SyncNode;
 }
 

@@ -29,11 +29,11 @@ const ROLLOUT_ACTIONS: readonly Action['kind'][] = [
   'keys', // generates missing secrets
   'init', // initializes a new accounts database
   'migrate', // migrates the accounts database
-  'sync-init', // initializes and registers a Sync storage node
-  'sync-migrate', // migrates a Sync storage node
+  'sync-init', // initializes and registers a storage node
+  'sync-migrate', // migrates a storage node
   'logs', // sets up OpenSearch
   'verify', // tests a region after its update
-  'verify-sync', // tests a region after a Sync storage node is added
+  'verify-sync', // tests a region after a storage node is added
 ];
 
 /** Returns a line for each step that the operator must do after the deploy. */

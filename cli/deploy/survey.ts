@@ -31,7 +31,7 @@ export interface Survey extends AccountState {
   readonly comparison: Comparison;
   /** The schema of the accounts store, before any migration. */
   readonly schema: SchemaState;
-  /** The schema and registration of each Sync storage node. */
+  /** The schema and registration of each storage node. */
   readonly syncNodes: SyncNodeStates;
   /** The release that a rollback would restore. Undefined unless a running release is being replaced. */
   readonly rollbackTarget: Archive | undefined;

@@ -1,4 +1,4 @@
-/** `picl-idp doctor` checks of each Sync storage node: its Aurora cluster, its schema, its secrets, and its registration. */
+/** `picl-idp doctor` checks of each storage node: its Aurora cluster, its schema, its secrets, and its registration. */
 
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
@@ -133,7 +133,7 @@ export function judgeNodes(environment: Environment, region: string, nodes: read
     return fault(`${url} is not registered`, hasTwoNodes ? deploy : init);
   }
   if (own.down && hasTwoNodes)
-    return fault(`${url} is marked down`, 'see "Reopen an evacuated Sync node" in docs/runbook.md');
+    return fault(`${url} is marked down`, 'see "Reopen an evacuated storage node" in docs/runbook.md');
   if (own.down) return fault(`${url} is marked down`, `once it works: ${command(`update ${url} --no-down`)}`);
   const regionalUrls = environment.regions.map(({ name }) => syncNodeUrl(environment, name));
   const declaredUrls = declared.map(({ nodeUrl }) => nodeUrl);

@@ -83,7 +83,7 @@ export function describeTradeOffs(topology: Topology): string {
     topology.sync &&
       (topology.size === 'one-region'
         ? 'Sync pauses while the region is down.'
-        : "Each region has a Sync storage node, sized for all users. While one is down, its users' Sync pauses until you move them."),
+        : "Each region has a storage node, sized for all users. While one is down, its users' Sync pauses until you move them."),
     topology.sync &&
       syncDatabase?.capacity &&
       'The serverless Sync database has a small cache, and needs time to scale up.',

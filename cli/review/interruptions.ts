@@ -125,7 +125,7 @@ function syncNodeChanges(stackSets: BeforeAfter): readonly Finding[] {
     const isDrained = successor !== undefined && !isReplaced;
     const fate = isDrained ? 'are moved' : 'cannot sync until they are moved';
     const effect = `Its users ${fate} to ${successor ?? 'another node'}, where their devices upload everything again. Accounts are not affected.`;
-    return { change: 'The Sync storage node stops serving', region, effect };
+    return { change: 'The storage node stops serving', region, effect };
   });
 }
 

@@ -1,4 +1,4 @@
-/** DNS failover between two Sync storage nodes, which lets running browsers follow an evacuation. */
+/** DNS failover between two storage nodes, which lets running browsers follow an evacuation. */
 
 import { CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import { Construct } from 'constructs';

@@ -1,5 +1,5 @@
 /**
- * The settings and IAM permissions of the token server cluster. Token servers assign users to Sync storage nodes and
+ * The settings and IAM permissions of the token server cluster. Token servers assign users to storage nodes and
  * sign tokens. They read the database directly, and write through the dbwriter service.
  */
 

@@ -140,7 +140,7 @@ function createMysql(
   return new MysqlStack(scope, { environment, region, network, operatorSecretArn, ...mysql });
 }
 
-/** Creates the stacks of the region's Sync storage node, if it has one. */
+/** Creates the stacks of the region's storage node, if it has one. */
 function createSync(
   scope: Construct,
   options: RegionOptions,

@@ -56,5 +56,5 @@ test.each([
 test('with two nodes, doctor advises a deploy for an unregistered node, and the runbook for an evacuated one', () => {
   const west = { node: 'https://us-west-2.sync.idp.example.org', load: 0, capacity: 9, closed: true, down: true };
   expect(judgeNodes(PROD, 'us-east-1', [west]).remedy).toMatch(/^npx picl-idp deploy prod/);
-  expect(judgeNodes(PROD, 'us-west-2', [west]).remedy).toContain('Reopen an evacuated Sync node');
+  expect(judgeNodes(PROD, 'us-west-2', [west]).remedy).toContain('Reopen an evacuated storage node');
 });

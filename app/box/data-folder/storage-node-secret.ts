@@ -1,4 +1,4 @@
-/** Creates the secret that a box's Sync storage node shares with the token server, and replaces it after a restore. */
+/** Creates the secret that a box's storage node shares with the token server, and replaces it after a restore. */
 
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';

@@ -1,5 +1,5 @@
 /**
- * Completes the rotation of a Sync storage node's secret. The new secret is activated once the node accepts it, whether
+ * Completes the rotation of a storage node's secret. The new secret is activated once the node accepts it, whether
  * or not the node still accepts the old secret.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Background jobs of a box (the single-host deployment) for Sync storage nodes: purging abandoned data and activating
+ * Background jobs of a box (the single-host deployment) for storage nodes: purging abandoned data and activating
  * rotated secrets.
  */
 

@@ -1,4 +1,4 @@
-/** `picl-idp nodes drain`: unassigns the users of a Sync storage node at a limited rate. */
+/** `picl-idp nodes drain`: unassigns the users of a storage node at a limited rate. */
 
 import { setTimeout } from 'node:timers/promises';
 import { retry } from '../../platform/waiting.ts';

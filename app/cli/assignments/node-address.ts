@@ -1,4 +1,4 @@
-/** Command-line argument parsers for Sync storage node URLs and user identifiers. */
+/** Command-line argument parsers for storage node URLs and user identifiers. */
 
 import { InvalidArgumentError } from 'commander';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';

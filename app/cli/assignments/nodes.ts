@@ -1,4 +1,4 @@
-/** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage Sync storage nodes. */
+/** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage storage nodes. */
 
 import { changeNodeSecrets, findNodeCopy } from '../../box/node-secrets/signing-secret-store.ts';
 import { formatSecretsLine } from '../../domain/assignments/node-secrets.ts';

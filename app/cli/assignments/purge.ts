@@ -1,5 +1,5 @@
 /**
- * `picl-idp purge`: deletes users' data from the Sync storage nodes that they no longer use, with the same DELETE
+ * `picl-idp purge`: deletes users' data from the storage nodes that they no longer use, with the same DELETE
  * request that a client would send.
  */
 

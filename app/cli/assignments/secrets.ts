@@ -1,5 +1,5 @@
 /**
- * Implements `picl-idp secrets show` and `rotate`, which manage the secrets that Sync storage nodes share with token
+ * Implements `picl-idp secrets show` and `rotate`, which manage the secrets that storage nodes share with token
  * servers.
  */
 

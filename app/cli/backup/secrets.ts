@@ -22,7 +22,7 @@ import { createKeySet } from '../../services/keysigner/key-set.ts';
 
 /** The file with the keys that encrypt the accounts in the database. */
 export const KEYRING = 'secrets/sealing-keyring.json';
-/** The file with the secrets that the token server shares with Sync storage nodes. */
+/** The file with the secrets that the token server shares with storage nodes. */
 export const NODE_SECRETS_FILE = 'secrets/token-signing.json';
 /**
  * The files with the private keys that sign certificates and access tokens. A restore never takes them from the backup.

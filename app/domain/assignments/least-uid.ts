@@ -1,5 +1,5 @@
 /**
- * Lower bounds for new uids (the numeric user ids on Sync storage nodes). They prevent a restored database from reusing
+ * Lower bounds for new uids (the numeric user ids on storage nodes). They prevent a restored database from reusing
  * uids that were allocated after its backup.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The Sync storage nodes that a dbwriter manages, and their background jobs. Nodes share no connection, cursor, lease
+ * The storage nodes that a dbwriter manages, and their background jobs. Nodes share no connection, cursor, lease
  * or retry timer, so a node that is down delays only its own work.
  */
 

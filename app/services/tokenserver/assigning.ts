@@ -1,5 +1,5 @@
 /**
- * Resolves a user's Sync storage node for the token server. The common case is a single read. Any change is sent to a
+ * Resolves a user's storage node for the token server. The common case is a single read. Any change is sent to a
  * dbwriter, the service that writes to the store.
  */
 

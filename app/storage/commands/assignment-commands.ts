@@ -1,5 +1,5 @@
 /**
- * Schemas of the dbwriter commands that token servers use to assign users to Sync storage nodes and to revoke their
+ * Schemas of the dbwriter commands that token servers use to assign users to storage nodes and to revoke their
  * credentials.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Schemas of the dbwriter commands with which operators manage Sync storage nodes, their users, and the queue of
+ * Schemas of the dbwriter commands with which operators manage storage nodes, their users, and the queue of
  * obsolete data to purge.
  */
 

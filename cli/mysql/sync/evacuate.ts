@@ -59,7 +59,7 @@ export async function evacuateAndPrint(
     const text = `${name}: moved ${moved} users off ${plan.from}, which is closed and marked down. Their devices switch to ${plan.to} as their tokens expire`;
     output.log(json ? JSON.stringify({ environment: name, ...plan, moved }) : text);
     output.error(
-      `Keep clients away from ${from} until its accounts store has caught up. The node's old data is not purged until you follow "Reopen an evacuated Sync node" in docs/runbook.md`,
+      `Keep clients away from ${from} until its accounts store has caught up. The node's old data is not purged until you follow "Reopen an evacuated storage node" in docs/runbook.md`,
     );
   }).finally(dbwriters.close);
 }

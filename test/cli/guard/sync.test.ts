@@ -35,7 +35,7 @@ test.each<[string, string, () => readonly AssembledStack[]]>([
   const text = reviewText(PROD, after);
   expect(text).not.toMatch(/Nothing is permanently lost|cannot be deployed/);
   expect(text).toContain('Lost: access to the Sync data at https://us-east-1.sync.idp.example.org;');
-  expect(text).toMatch(/The Sync storage node stops serving in us-east-1.*Accounts are not affected/);
+  expect(text).toMatch(/The storage node stops serving in us-east-1.*Accounts are not affected/);
 });
 
 test('replacing the Sync cluster is a breaking change', () => {

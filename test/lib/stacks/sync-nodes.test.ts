@@ -1,4 +1,4 @@
-/** Tests a Sync storage node in each serving region, and the update that adds the second one. */
+/** Tests a storage node in each serving region, and the update that adds the second one. */
 
 import { describe, expect, test } from '@jest/globals';
 import { createMetricAggregator } from '../../../app/services/log-router/metrics/log-metrics.ts';

@@ -33,7 +33,7 @@ import {
 const DEPLOYED_SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
 /** At a rehearsal's scale, logins would be 25 s apart: too rare for a median, or to show how long a fault stops them. */
 const REHEARSAL_MIN_RATES = { login: 0.2, 'sign-up': 0.2 };
-/** A placeholder Sync storage node. Token servers return its URL to clients but never connect to it. */
+/** A placeholder storage node. Token servers return its URL to clients but never connect to it. */
 const STORAGE_NODE = 'https://storage.loadtest.invalid';
 /** Extra time for generators to prepare, finish their requests and check the new accounts. */
 const MARGIN_SECONDS = 600;

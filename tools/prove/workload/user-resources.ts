@@ -1,5 +1,5 @@
 /**
- * Creates and reads the device and the Sync storage node assignment of a simulated user in the `years` fault-injection
+ * Creates and reads the device and the storage node assignment of a simulated user in the `years` fault-injection
  * scenario.
  */
 

@@ -1,4 +1,4 @@
-/** The dbwriter commands that operators call to manage Sync storage nodes and their user assignments. */
+/** The dbwriter commands that operators call to manage storage nodes and their user assignments. */
 
 import { uidOfUser } from '../../../domain/assignments/account-users.ts';
 import { isAccountRetired } from '../../../domain/assignments/admission.ts';

@@ -1,4 +1,4 @@
-/** Converts rows of `picl_claims.assignments`, which record each user's Sync storage node, to assignment objects. */
+/** Converts rows of `picl_claims.assignments`, which record each user's storage node, to assignment objects. */
 
 import type { KnownUser } from '../../../domain/assignments/decide-user.ts';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';

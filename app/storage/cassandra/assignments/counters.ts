@@ -1,5 +1,5 @@
 /**
- * Global counters, updated by compare-and-swap: the used capacity (slots) of each Sync storage node, and the last
+ * Global counters, updated by compare-and-swap: the used capacity (slots) of each storage node, and the last
  * allocated uid.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The purge queue on Cassandra, which lists the obsolete data that users left on Sync storage nodes ("left data"). The
+ * The purge queue on Cassandra, which lists the obsolete data that users left on storage nodes ("left data"). The
  * queue has one partition per day. Entries are not deleted individually: an entry counts as purged once its row in the
  * `node_users` index is deleted. A partition is dropped once all its entries are purged.
  */

@@ -1,5 +1,5 @@
 /**
- * Manages the list of Sync storage nodes in Cassandra. The operations use plain writes instead of LWTs, so that a node
+ * Manages the list of storage nodes in Cassandra. The operations use plain writes instead of LWTs, so that a node
  * can be revoked while another region is unreachable.
  */
 

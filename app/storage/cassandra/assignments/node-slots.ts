@@ -1,5 +1,5 @@
 /**
- * Tracks the capacity of Sync storage nodes as one slot per user. A shared counter in Cassandra holds each node's load:
+ * Tracks the capacity of storage nodes as one slot per user. A shared counter in Cassandra holds each node's load:
  * its used slots plus its reserved slots. Updating the counter takes a global LWT, so each dbwriter process reserves
  * slots in batches and hands them out from memory.
  * A process that crashes never releases its reserved slots. A recount corrects this: it resets the counter to the

@@ -1,5 +1,5 @@
 /**
- * Reads which Sync storage node a user is assigned to, from the local Cassandra data center. A region that returns from
+ * Reads which storage node a user is assigned to, from the local Cassandra data center. A region that returns from
  * an outage may have missed an evacuation, so an assignment to a node that is marked down is confirmed globally.
  */
 

@@ -1,5 +1,5 @@
 /**
- * CQL statements for Sync storage nodes and the assignment of users to them. Parameters are named after their columns;
+ * CQL statements for storage nodes and the assignment of users to them. Parameters are named after their columns;
  * a `seen_` parameter is the expected value in an LWT condition.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Assigns users to Sync storage nodes in Cassandra. An assignment takes a slot (capacity for one user) on a node,
+ * Assigns users to storage nodes in Cassandra. An assignment takes a slot (capacity for one user) on a node,
  * allocates a new uid, adds the user to the `node_users` index, and queues the user's old data for purging.
  * Each change is committed by one global LWT with optimistic locking. `seen` is the assignment that the caller read,
  * and the outcome `moved` means that a concurrent writer has changed it since.

@@ -1,5 +1,5 @@
 /**
- * The purge queue in a SQL store: obsolete data that users left on Sync storage nodes. The queue consists of the
+ * The purge queue in a SQL store: obsolete data that users left on storage nodes. The queue consists of the
  * replaced rows in `users`. The newest are retained after a purge, because they record which credentials are revoked.
  */
 

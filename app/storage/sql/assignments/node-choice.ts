@@ -1,5 +1,5 @@
 /**
- * Chooses a Sync storage node for a user, and tracks the free capacity of nodes. Each user occupies one slot.
+ * Chooses a storage node for a user, and tracks the free capacity of nodes. Each user occupies one slot.
  * A node's free slots are released in batches, and the `available` column counts the released slots that are still
  * unused. A nonzero `backoff` column closes the node to new users. Callers hold the `assignments` lock.
  */

@@ -1,5 +1,5 @@
 /**
- * Manages the list of Sync storage nodes in a SQL store. In Mozilla's column names, `backoff` means closed to new
+ * Manages the list of storage nodes in a SQL store. In Mozilla's column names, `backoff` means closed to new
  * users.
  */
 

@@ -1,4 +1,4 @@
-/** Reads a user's Sync storage node assignment from a SQL store in one query. */
+/** Reads a user's storage node assignment from a SQL store in one query. */
 
 import { type CompiledQuery, sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';

@@ -1,5 +1,5 @@
 /**
- * Assigns users to Sync storage nodes in a SQL store. `seen` is the assignment that the caller read, and the outcome
+ * Assigns users to storage nodes in a SQL store. `seen` is the assignment that the caller read, and the outcome
  * `moved` means that it has changed since.
  */
 

@@ -13,7 +13,7 @@ export type Lock =
 
 /** The highest values that were ever allocated. They are never reused. */
 export interface Sequences {
-  /** The id of a user on a Sync storage node. */
+  /** The id of a user on a storage node. */
   readonly uid: number;
   /** The index of a message between devices. */
   readonly messageIndex: number;
