@@ -4,7 +4,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { terminateProcess } from '../app/platform/child.ts';
 import { poll, systemClock } from '../app/platform/waiting.ts';
 
-const POLL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 type Output = 'ignore' | 'inherit' | 'pipe' | number;
 
@@ -41,7 +41,7 @@ export async function becomesReady(
   isReady: () => boolean | Promise<boolean>,
   timeoutMs: number,
 ): Promise<boolean> {
-  const options = { timeoutMs, intervalMs: POLL_MS, clock: systemClock };
+  const options = { timeoutMs, intervalMs: POLL_INTERVAL_MS, clock: systemClock };
   const read = async () => isReady();
   return poll(options, read, (ready) => ready || !isRunning(child));
 }

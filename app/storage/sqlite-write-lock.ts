@@ -9,7 +9,7 @@ import { findSqliteError, isBusyError } from './sqlite-errors.ts';
 
 /** Even a reader, such as a backup, holds the write lock for an instant if it finds the log's index being updated. */
 const BUSY_TIMEOUT_MS = 25;
-const POLL_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 /**
  * How long a lock is awaited, from the first write that met it. Later writes fail at once, so that no queue builds up
  * behind that lock. It is also how long a write may keep starting new waits.
@@ -44,7 +44,7 @@ export function watchWriteLock(database: DatabaseSync): WriteLock {
         setBusyTimeout(BUSY_TIMEOUT_MS);
         isReleasedInTime = undefined;
         resolve(true);
-      }, POLL_EVERY_MS).unref();
+      }, POLL_INTERVAL_MS).unref();
     });
   /** Starts polling if a lock caused the error. @returns whether that lock is released in time */
   const watchForRelease = (error: unknown) => {

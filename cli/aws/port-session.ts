@@ -14,7 +14,7 @@ import { poll, systemClock } from '../../app/platform/waiting.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
 
 const OPEN_TIMEOUT_MS = 60_000;
-const POLL_MS = 200;
+const POLL_INTERVAL_MS = 200;
 /** By default, Session Manager ends a session after 20 idle minutes. */
 const KEEP_ALIVE_MS = 240_000;
 const OUTPUT_CHARACTERS_MAX = 500;
@@ -146,7 +146,7 @@ async function waitUntilOpen(plugin: ChildProcess, port: number, instanceRole: s
   }
   await once(plugin, 'spawn');
   const isOpen = await poll(
-    { clock: systemClock, timeoutMs: OPEN_TIMEOUT_MS, intervalMs: POLL_MS },
+    { clock: systemClock, timeoutMs: OPEN_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS },
     () => acceptsConnections(port),
     (accepts) => accepts || !isRunning(plugin),
   );

@@ -5,7 +5,7 @@ import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } fr
 import type { Clock } from '../../app/platform/waiting.ts';
 
 const COMMAND_TIMEOUT_SECONDS = 30;
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** How long to keep polling after the script's timeout. The script may start as late as the delivery timeout allows. */
 const RESULT_GRACE_MS = COMMAND_TIMEOUT_SECONDS * 1000 + 10_000;
 const ERROR_CHARACTERS_MAX = 300;
@@ -52,8 +52,8 @@ export async function runCommand(
     });
     const get = new GetCommandInvocationCommand({ CommandId: command?.CommandId, InstanceId: instanceId });
     let readError: unknown;
-    for (let waitedMs = 0; waitedMs < timeoutSeconds * 1000 + RESULT_GRACE_MS; waitedMs += POLL_MS) {
-      await clock.sleep(POLL_MS);
+    for (let waitedMs = 0; waitedMs < timeoutSeconds * 1000 + RESULT_GRACE_MS; waitedMs += POLL_INTERVAL_MS) {
+      await clock.sleep(POLL_INTERVAL_MS);
       readError = undefined;
       const invocation = await client.send(get, timeoutOptions()).catch((error: unknown) => {
         // `InvocationDoesNotExist` is expected at first, because SSM is eventually consistent.

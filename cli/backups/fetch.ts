@@ -22,7 +22,7 @@ import { requireAccount } from '../aws/account.ts';
 import { BACKUP_TIME_TAG } from '../cassandra/cluster/target.ts';
 import { formatBackupTime } from '../cassandra/ring/restore/backup-sets.ts';
 
-const POLL_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 const TIMEOUT_MS = 12 * HOUR_MS;
 /** Retention counts from the original backup, so even the oldest copy stays for another week. */
 const FETCHED_DAYS = RETENTION_DAYS + 7;
@@ -135,7 +135,7 @@ async function fetchCopy(environment: Environment, copy: Copy, deps: FetchDeps &
     const CopyJobId = await findOrStartJob(client, { environment, copy, now: startedAt });
     output.error(`copying ${copy.arn} (job ${CopyJobId})`);
     const { CopyJob: job } = await poll(
-      { clock, timeoutMs: TIMEOUT_MS, intervalMs: POLL_MS },
+      { clock, timeoutMs: TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS },
       () => client.describeCopyJob({ CopyJobId }, timeoutOptions()),
       ({ CopyJob }) => CopyJob?.State === 'COMPLETED' || hasFailed(CopyJob),
     );

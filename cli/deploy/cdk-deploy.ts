@@ -13,7 +13,7 @@ import {
   describeStack,
   INSTANCE_LAYERS,
   makeDeployable,
-  POLL_MS,
+  POLL_INTERVAL_MS,
   updateFailureMessage,
 } from './stack-operations.ts';
 
@@ -47,7 +47,7 @@ export async function deployStacks(
 
   const stallTimer = setInterval(() => {
     for (const stack of instanceStacks) cancelIfStalled(context, stack).catch((error) => log(explain(error)));
-  }, POLL_MS);
+  }, POLL_INTERVAL_MS);
   const startTime = Date.now();
   const failureLines: string[] = [];
   try {

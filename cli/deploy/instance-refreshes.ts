@@ -6,7 +6,7 @@ import { explain } from '../../app/platform/explain.ts';
 import { poll } from '../../app/platform/waiting.ts';
 import type { Context } from './context.ts';
 
-const POLL_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 const ACTIVE_STATES = ['Pending', 'InProgress', 'Baking', 'Cancelling', 'RollbackInProgress'];
 /** A healthy instance boots, passes its checks and warms up in about five minutes. */
 export const STALL_MINUTES = 15;
@@ -42,7 +42,7 @@ export async function waitForRefresh(context: Context, region: string, group: st
     return false;
   };
   const timeoutMs = options.updateTimeout * 60_000;
-  if (!(await poll({ clock: services.clock, timeoutMs, intervalMs: POLL_MS }, isIdle, Boolean)))
+  if (!(await poll({ clock: services.clock, timeoutMs, intervalMs: POLL_INTERVAL_MS }, isIdle, Boolean)))
     throw new Error(`the instance refresh of ${group} is still running: wait for it or cancel it, and deploy again`);
 }
 

@@ -13,7 +13,7 @@ import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';
 import { BadRelease, type Context } from './context.ts';
 import { readResources, readStacks } from './deployed-stacks.ts';
 
-const POLL_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /** A new instance boots, attaches its volume and passes two health checks in about three minutes. */
 export const ROUTER_BOOT_MS = 5 * 60_000;
 
@@ -94,5 +94,5 @@ async function countUnhealthyRouters(
     isReported = true;
     return unhealthy;
   };
-  return poll({ clock, timeoutMs: waitMs, intervalMs: POLL_MS }, countUnhealthy, (count) => count <= tolerated);
+  return poll({ clock, timeoutMs: waitMs, intervalMs: POLL_INTERVAL_MS }, countUnhealthy, (count) => count <= tolerated);
 }

@@ -17,7 +17,7 @@ import { cancelRefresh, isStalled, readActiveRefresh, STALL_MINUTES, waitForRefr
 
 type StackLocation = Pick<AssembledStack, 'name' | 'region'> & Partial<Pick<AssembledStack, 'layer'>>;
 
-export const POLL_MS = 10_000;
+export const POLL_INTERVAL_MS = 10_000;
 /** A blue/green update of a large OpenSearch domain, the slowest operation, can take hours. */
 const OPERATION_TIMEOUT_MS = 6 * 3_600_000;
 /**
@@ -69,7 +69,7 @@ export async function waitUntilSettled(context: Context, stack: StackLocation): 
     return status;
   };
   const lastStatus = await poll(
-    { clock, timeoutMs: OPERATION_TIMEOUT_MS, intervalMs: POLL_MS },
+    { clock, timeoutMs: OPERATION_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS },
     checkStatus,
     (status) => !isInProgress(status),
   );

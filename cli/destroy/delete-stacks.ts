@@ -11,7 +11,7 @@ import { removeGuardDutyResources } from './guardduty.ts';
 
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
 const ATTEMPTS_MAX = 3;
-const POLL_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 /** If a deletion has not started within this time, CloudFormation has canceled the deletion. */
 const START_TIMEOUT_MS = 30_000;
 /** OpenSearch domains and images are the slowest to delete, at about 30 minutes. */
@@ -74,7 +74,7 @@ export async function deleteStacks(options: DeleteOptions): Promise<readonly str
       if (startable.length === 0 && deleting.length === 0) break;
       await Promise.all(deleting.map((deletion) => pollDeletion(deletion, clientOf(deletion), { log, now })));
       // Skip the delay after a deletion, which may have unblocked other stacks.
-      if (countDeleted(deletions) === deletedBefore) await sleep(POLL_MS);
+      if (countDeleted(deletions) === deletedBefore) await sleep(POLL_INTERVAL_MS);
     }
   } finally {
     for (const client of clients.values()) client.destroy();

@@ -11,7 +11,7 @@ import type { AssembledStack } from '../topology/assembly.ts';
  * The maximum number of polls for a deleted VPC endpoint. AWS takes a few minutes to release its network interfaces.
  */
 const ENDPOINT_POLLS_MAX = 120;
-const POLL_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 interface CleanupDeps {
   readonly cloudFormation: CloudFormationClient;
@@ -54,7 +54,7 @@ async function removeFromVpc(
     log(`deleting GuardDuty endpoint ${endpointIds.join(', ')}`);
     for (let polls = 0; polls < ENDPOINT_POLLS_MAX; polls += 1) {
       if ((await findGuardDutyResources(client, vpcId)).endpointIds.length === 0) break;
-      await sleep(POLL_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
   for (const GroupId of groupIds) {

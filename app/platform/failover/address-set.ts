@@ -15,7 +15,7 @@ export interface AddressEvent {
 interface AddressSetOptions extends Omit<AddressOptions, 'onProbed'> {
   readonly hostname: string;
   readonly resolve: (hostname: string) => Promise<readonly string[]>;
-  readonly probeEveryMs: number;
+  readonly probeIntervalMs: number;
   readonly onEvent: (event: AddressEvent) => void;
   /** Called when an address is dropped or disappears from DNS. */
   readonly onLost: (address: Address) => void;
@@ -46,7 +46,7 @@ const ADDRESSES_MAX = 16;
 const PROBE_INTERVALS_PER_LOOKUP = 5;
 
 export function createAddressSet(options: AddressSetOptions): AddressSet {
-  const { hostname, resolve, probeEveryMs, onEvent, onLost, onChange, onUnresolved } = options;
+  const { hostname, resolve, probeIntervalMs, onEvent, onLost, onChange, onUnresolved } = options;
   const addressOptions: AddressOptions = {
     ...options,
     onProbed: (address, error) => {
@@ -89,7 +89,7 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
   const lookUp = async () => {
     if (isResolving || isClosed) return;
     isResolving = true;
-    timer ??= setInterval(maintain, probeEveryMs).unref();
+    timer ??= setInterval(maintain, probeIntervalMs).unref();
     try {
       const ips = [...new Set(await resolve(hostname))].sort().slice(0, ADDRESSES_MAX);
       if (ips.length === 0) throw new Error(`${hostname} has no address`);
@@ -119,7 +119,7 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
 
   /** Returns the addresses that have responded recently, and starts a probe of each other address. */
   const recentlyResponsive = (candidates: readonly Address[]) => {
-    const since = performance.now() - probeEveryMs;
+    const since = performance.now() - probeIntervalMs;
     for (const address of candidates) if (address.respondedAt < since) address.probe();
     return candidates.filter(({ respondedAt }) => respondedAt >= since);
   };

@@ -44,7 +44,7 @@ export interface FailoverPoolOptions {
    * The interval between probes of an unhealthy address. It is also how long a response counts as evidence that an
    * address is healthy. @default 1000
    */
-  readonly probeEveryMs?: number;
+  readonly probeIntervalMs?: number;
   /** @default the system's resolver */
   readonly resolve?: (hostname: string) => Promise<readonly string[]>;
   readonly onAddressEvent?: (event: AddressEvent) => void;
@@ -81,7 +81,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     connections,
     responseBytesMax: options.responseBytesMax ?? 1_048_576,
     probeTimeoutMs,
-    probeEveryMs: options.probeEveryMs ?? 1000,
+    probeIntervalMs: options.probeIntervalMs ?? 1000,
     resolve: options.resolve ?? resolveWithSystem,
     onEvent: (event) => options.onAddressEvent?.(event),
     onLost: (address) => scheduler.failOver(address),

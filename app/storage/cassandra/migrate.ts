@@ -48,7 +48,7 @@ export const STATEMENT_TIMEOUT_MS = 30_000;
  * and then for schema agreement, which takes up to 210 s.
  */
 const HEARTBEAT_TIMEOUT_MS = 300_000;
-const POLL_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 const UNKNOWN_OUTCOMES_MAX = 10;
 
 /**
@@ -144,7 +144,7 @@ async function acquireLock(
     unknownOutcomes += 1;
     if (unknownOutcomes > UNKNOWN_OUTCOMES_MAX)
       throw new StoreUnavailable(`cannot determine which process holds the lock on ${step}`);
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   };
   for (;;) {
     const state = await readMigrationState(session, migration);
@@ -158,7 +158,7 @@ async function acquireLock(
       await attempt(takeOverStatement(migration, next.newLease, next.row));
     } else {
       if (next.isNewOwner) onProgress({ step, state: 'waiting', runner: next.row.ownerName });
-      await sleep(POLL_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 }

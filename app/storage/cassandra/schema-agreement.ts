@@ -27,7 +27,7 @@ export interface AgreementOptions {
 
 /** A node that missed a schema change pulls it after one minute. */
 const TIMEOUT_MS = 180_000;
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 /**
  * Waits until the coordinator reports the same schema version for every node. Tolerates timeouts, because a node that
@@ -43,7 +43,7 @@ export async function awaitAgreement(
       if (!(error instanceof StoreUnavailable)) throw error;
       return error.message;
     });
-  const options = { timeoutMs: agreementTimeoutMs, clock: { now, sleep }, intervalMs: POLL_MS };
+  const options = { timeoutMs: agreementTimeoutMs, clock: { now, sleep }, intervalMs: POLL_INTERVAL_MS };
   let hasReported = false;
   const disagreement = await poll(options, read, (found) => {
     if (found === undefined) return true;

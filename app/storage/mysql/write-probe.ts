@@ -11,7 +11,7 @@ import { MysqlError } from './errors.ts';
 import { fixOf } from './fixes.ts';
 
 /** Anyone can request a heartbeat, and each test write adds to the binary log. */
-const PROBE_EVERY_MS = 10_000;
+const PROBE_INTERVAL_MS = 10_000;
 const PROBE_AFTER_FAILURE_MS = 2000;
 /** Shorter than the heartbeat's own timeout, whose error would not name the fix. */
 const PROBE_TIMEOUT_MS = 4000;
@@ -52,7 +52,7 @@ export function createWriteProbe(write: (options: { readonly isLarge: boolean })
     check: async () => {
       const at = performance.now();
       if (diskFull !== undefined && at - diskFull.at < DISK_FULL_HOLD_MS) throw cannotWrite(diskFull.error);
-      const intervalMs = hasFailed ? PROBE_AFTER_FAILURE_MS : PROBE_EVERY_MS;
+      const intervalMs = hasFailed ? PROBE_AFTER_FAILURE_MS : PROBE_INTERVAL_MS;
       if (latest === undefined || at - latest.at >= intervalMs) latest = { at, result: probe() };
       await latest.result;
     },

@@ -7,7 +7,7 @@ import type { ReplicaState, SecretStore } from './secret-store.ts';
 
 /** Replication normally takes seconds, so a longer delay is reported to the operator. */
 const REPLICATION_TIMEOUT_MS = 180_000;
-const POLL_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 
 export interface ReplicatedSecret {
   readonly secret: DeclaredSecret;
@@ -39,7 +39,7 @@ export async function waitForReplicasAndPrint(
     }
     return { replicated, isSettled: inSync + failed.length - toRetry.length === all.length };
   };
-  const options = { clock: systemClock, timeoutMs: REPLICATION_TIMEOUT_MS, intervalMs: POLL_MS };
+  const options = { clock: systemClock, timeoutMs: REPLICATION_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS };
   const { replicated } = await poll(options, read, ({ isSettled }) => isSettled);
   progress.end();
   const outOfSync = replicated.flatMap(({ secret, replicas }) =>

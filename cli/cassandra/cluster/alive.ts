@@ -10,7 +10,7 @@ import { type Clock, poll } from '../../../app/platform/waiting.ts';
  * busy host may pause for a few more.
  */
 const HEARTBEAT_TIMEOUT_MS = 10_000;
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** The hint window: how long peers store writes for a node that is down. */
 export const HINT_WINDOW_HOURS = HINT_WINDOW_MS / 3_600_000;
 
@@ -25,7 +25,7 @@ export async function findNodesWithoutHeartbeat(
     return nodes.filter(({ address }) => [undefined, initial.get(address)].includes(current.get(address)));
   };
   return poll(
-    { clock, timeoutMs: HEARTBEAT_TIMEOUT_MS, intervalMs: POLL_MS },
+    { clock, timeoutMs: HEARTBEAT_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS },
     findSilent,
     ({ length }) => length === 0,
   );

@@ -30,7 +30,7 @@ const CREATE_TIMEOUT_MS = 600_000;
  * does not exist.
  */
 const CONSISTENCY_TIMEOUT_MS = 60_000;
-const POLL_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 interface VolumeRequest {
   readonly environment: Environment;
@@ -111,7 +111,7 @@ async function createVolume(client: EC2Client, request: VolumeRequest): Promise<
 async function waitUntilCreated(client: EC2Client, volumeId: string, request: VolumeRequest): Promise<void> {
   const { environment, clock } = request;
   const startedAt = clock.now();
-  for (let lastListedAt = startedAt; ; await clock.sleep(POLL_MS)) {
+  for (let lastListedAt = startedAt; ; await clock.sleep(POLL_INTERVAL_MS)) {
     const state = (await listVolumes(client, request)).all.find(({ VolumeId: id }) => id === volumeId)?.State;
     if (state === 'available' || state === 'in-use') return;
     if (state !== undefined) lastListedAt = clock.now();

@@ -12,7 +12,7 @@ const KEEP_ALIVE_MS = 60_000;
 /** How long to wait for the operator to notice the warning and restart the port forward. */
 const REOPEN_TIMEOUT_MS = 30 * 60_000;
 const PROBE_TIMEOUT_MS = 5000;
-const POLL_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 interface PortForwardDeps {
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export async function watchPortForward(
       `the port forward at ${endpoint.host}:${endpoint.port} has closed: start it again, and this command continues; waiting up to ${REOPEN_TIMEOUT_MS / 60_000} minutes`,
     );
     // If the port stays closed, retries and cleanup must not wait again.
-    wasOpen = await poll({ clock, timeoutMs: REOPEN_TIMEOUT_MS, intervalMs: POLL_MS }, probe, Boolean);
+    wasOpen = await poll({ clock, timeoutMs: REOPEN_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS }, probe, Boolean);
   };
   await probe();
   const keepAlive = setInterval(probe, keepAliveMs).unref();

@@ -47,7 +47,7 @@ class ClusterLockLost extends Error {
 const HEARTBEAT_TIMEOUT_MS = 180_000;
 const HEARTBEAT_INTERVAL_MS = 20_000;
 /** The interval between attempts. It is long because each attempt opens a new connection. */
-const POLL_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 const RETRY_TIMEOUT_MS = 60_000;
 /** Allows for a newly created table to propagate to every node. */
 const TABLE_PROPAGATION_TIMEOUT_MS = 10_000;
@@ -110,7 +110,7 @@ async function waitForLock(options: LockOptions): Promise<AcquiredLock> {
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || clock.now() >= retryUntil) throw error;
     }
-    await clock.sleep(POLL_MS);
+    await clock.sleep(POLL_INTERVAL_MS);
   }
 }
 
@@ -177,7 +177,7 @@ function holdLock({ row: acquired, previousState }: AcquiredLock, { open, clock 
 async function retryWhileUnavailable(action: () => Promise<void>, clock: Clock): Promise<void> {
   const deadline = clock.now() + RETRY_TIMEOUT_MS;
   const shouldRetry = (error: unknown) => error instanceof StoreUnavailable && clock.now() < deadline;
-  await retry(action, { shouldRetry, pause: () => clock.sleep(POLL_MS) });
+  await retry(action, { shouldRetry, pause: () => clock.sleep(POLL_INTERVAL_MS) });
 }
 
 /** Creates the lock table if it is missing. @returns false if a schema disagreement prevents that. */

@@ -13,7 +13,7 @@ import { PROBE_PATH, startZones, type Zone, type Zones } from '../../support/zon
 /** Longer than any test: only the timer that a test shortens can fire. */
 const NEVER_MS = 600_000;
 /** Where a probe must time out. A healthy address that misses it on a busy host is dropped too, so such tests allow for that. */
-const SHORT_PROBES = { probeTimeoutMs: 400, probeEveryMs: 20 };
+const SHORT_PROBES = { probeTimeoutMs: 400, probeIntervalMs: 20 };
 
 let servers: Zones;
 let a: Zone;
@@ -40,7 +40,7 @@ function open(options: Partial<FailoverPoolOptions> = {}): void {
     connections: 6,
     timeoutMs: NEVER_MS,
     probeTimeoutMs: NEVER_MS,
-    probeEveryMs: NEVER_MS,
+    probeIntervalMs: NEVER_MS,
     resolve: async () => listed.map(({ ip }) => ip),
     onAddressEvent: ({ address, state }) => events.push(`${state} ${address}`),
     ...options,
@@ -130,7 +130,7 @@ describe('an address that stops responding', () => {
   });
 
   test('gets no write after a pause in the traffic', async () => {
-    open({ probeEveryMs: 20 });
+    open({ probeIntervalMs: 20 });
     await inSequence(3, read);
     b.isSilent = true;
     await new Promise((resolve) => setTimeout(resolve, 40));
@@ -242,7 +242,7 @@ describe('an overloaded service', () => {
 describe('DNS', () => {
   test('adds and removes addresses', async () => {
     listed = [a];
-    open({ probeEveryMs: 5 });
+    open({ probeIntervalMs: 5 });
     await read();
     listed = [c];
     await until('the new address', async () => (await read()).body.includes('127.0.0.13'));
@@ -253,7 +253,7 @@ describe('DNS', () => {
   test('that fails leaves the known addresses in use', async () => {
     let lookups = 0;
     const resolve = async () => (++lookups === 1 ? [a.ip] : lookups % 2 === 0 ? [] : Promise.reject(new Error('down')));
-    open({ probeEveryMs: 2, resolve });
+    open({ probeIntervalMs: 2, resolve });
     await read();
     await until('failed lookups', () => lookups > 3);
     expect((await read()).statusCode).toBe(200);

@@ -7,7 +7,7 @@ const { join } = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 
 const END_MS_MAX = 20_000;
-const POLL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 module.exports = async () => {
   const kinds = ['ring', 'search'].map((kind) => `picl-idp-${kind}-${process.pid}-`);
@@ -25,5 +25,5 @@ async function end(folder) {
     return;
   }
   const deadline = Date.now() + END_MS_MAX;
-  while (existsSync(folder) && Date.now() < deadline) await sleep(POLL_MS);
+  while (existsSync(folder) && Date.now() < deadline) await sleep(POLL_INTERVAL_MS);
 }

@@ -16,7 +16,7 @@ const ACCOUNTS = 40;
 const SETUP_CONCURRENCY = 4;
 /** Concurrency of both the polls and the baseline's reads. */
 const POLLS_IN_FLIGHT = 16 * CORES;
-const POLL_MS = 1500;
+const POLL_INTERVAL_MS = 1500;
 const POLL_WARM_UP_MS = 8000;
 const CREATIONS = 200;
 const CREATIONS_IN_FLIGHT = 16;
@@ -51,8 +51,8 @@ export async function measurePolls(bench: Workbench, store: StoreUnderTest): Pro
   await poll(POLL_WARM_UP_MS);
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
-    measureBaseline: () => readDirectly(POLL_MS),
-    measure: async () => checkedRate(await meter.during(() => poll(POLL_MS))),
+    measureBaseline: () => readDirectly(POLL_INTERVAL_MS),
+    measure: async () => checkedRate(await meter.during(() => poll(POLL_INTERVAL_MS))),
   });
   return { ...result, unit: 'polls/s', cpuMsPerRequest: meter.perRequest() };
 }

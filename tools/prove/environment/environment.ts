@@ -70,7 +70,7 @@ const SILENT_OUTPUT = { log: () => undefined, error: () => undefined };
 /** How long services may take to notice that a region was fenced or unfenced. They poll every two seconds. */
 const FENCE_PROPAGATION_MS = 5000;
 const HINTS_TIMEOUT_MS = 180_000;
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 const MAX_PING_ATTEMPTS = 3;
 
@@ -207,7 +207,7 @@ async function recoverCluster(cluster: TestCluster, progress: (text: string) => 
 
 /** Waits until all hints are delivered. @throws Error on timeout. */
 export async function waitForHintDelivery(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
-  await waitWhile({ timeoutMs: HINTS_TIMEOUT_MS, intervalMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs: HINTS_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS }, async () => {
     const hintCounts = await Promise.all(cluster.nodes.map(countPendingHints));
     const pendingCount = hintCounts.reduce((sum, count) => sum + count, 0);
     if (pendingCount === 0) return undefined;

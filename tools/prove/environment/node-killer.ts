@@ -15,7 +15,7 @@ const MAX_DOWNTIME_MS = 8000;
  */
 const MAX_PAUSE_MS = 60_000;
 const GOSSIP_TIMEOUT_MS = 120_000;
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 export interface NodeKiller {
   /** Returns how many nodes were killed and have recovered. @throws the error of a node that failed to recover. */
@@ -55,7 +55,7 @@ export function createNodeKiller(
       kills += 1;
       remainingKills.set(region, (remainingKills.get(region) ?? 0) - 1);
       const pauseUntil = Date.now() + random.below(MAX_PAUSE_MS);
-      while (shouldContinue(region) && Date.now() < pauseUntil) await wait(POLL_MS);
+      while (shouldContinue(region) && Date.now() < pauseUntil) await wait(POLL_INTERVAL_MS);
     }
   };
   return (random) => {
@@ -90,7 +90,7 @@ export function createNodeKiller(
 /** Waits until the region's other nodes see the node as up. Killing another node before that would break the quorum. */
 async function waitUntilSeenUp(node: TestNode, nodes: readonly TestNode[]): Promise<void> {
   const peers = nodes.filter(({ name }) => name !== node.name);
-  await waitWhile({ timeoutMs: GOSSIP_TIMEOUT_MS, intervalMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs: GOSSIP_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS }, async () => {
     const unreachable = (await Promise.all(peers.map(readUnreachablePeers))).flat();
     if (!unreachable.includes(node.address)) return undefined;
     return `${node.name} has restarted, but its peers still see it as down after ${GOSSIP_TIMEOUT_MS} ms`;

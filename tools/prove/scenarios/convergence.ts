@@ -12,7 +12,7 @@ import { realClock } from '../workload/testbed.ts';
 import type { MatrixCell, PreparedCase } from './matrix-cells.ts';
 
 const READ_CONCURRENCY = 32;
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 export const CONVERGENCE_TIMEOUT_MS = 120_000;
 
 interface PartitionActivity {
@@ -124,6 +124,6 @@ async function waitForRows(
     });
     if (stillMissing.length === 0 || ms() > timeoutMs) return { ms: ms(), missing: stillMissing.length };
     pending = stillMissing;
-    await realClock.sleep(POLL_MS);
+    await realClock.sleep(POLL_INTERVAL_MS);
   }
 }

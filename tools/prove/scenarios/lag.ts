@@ -8,7 +8,7 @@ import { realClock, type TestbedClock } from '../workload/testbed.ts';
 
 /** A write that is not readable after this time counts as lost. */
 const LAG_TIMEOUT_MS = 60_000;
-const POLL_EVERY_MS = 1;
+const POLL_INTERVAL_MS = 1;
 
 /** Writes a session and polls for it in the other region. @returns the lag in ms; 0 if the first read finds it. */
 export async function measureSessionLag(
@@ -33,6 +33,6 @@ export async function msUntil(condition: () => Promise<boolean>, { now, sleep }:
     if (await condition()) return polledAt - startedAt;
     if (polledAt - startedAt > LAG_TIMEOUT_MS)
       throw new Error(`a write was not read in another region after ${LAG_TIMEOUT_MS} ms`);
-    await sleep(POLL_EVERY_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -21,7 +21,7 @@ const PASSWORD = 'the first password';
 const NEXT_PASSWORD = 'the next password';
 /** A revoked token that is still accepted after this time counts as never revoked. */
 const REVOCATION_TIMEOUT_MS = 60_000;
-const POLL_MS = 5;
+const POLL_INTERVAL_MS = 5;
 /**
  * A revoked credential may be accepted for this multiple of the highest measured replication lag. The margin is needed
  * because the lag is sampled on other writes.
@@ -223,7 +223,7 @@ async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
     // `Number.MIN_VALUE` keeps the result above 0, because 0 means that no request succeeded.
     if (outcome === 'served') last = Math.max(Number.MIN_VALUE, sentAt - from);
     if (sentAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
-    await realClock.sleep(POLL_MS);
+    await realClock.sleep(POLL_INTERVAL_MS);
   }
 }
 

@@ -15,7 +15,7 @@ import { retryStoreCall } from './retry-store-call.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
 /** Poll interval for rows on which the regions disagree. */
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 interface FinalStateOptions {
   readonly operations: readonly Operation[];
@@ -46,7 +46,7 @@ export async function readConvergedState(
   let divergent = subjects.filter(differsIn(final));
   const differedAtFirst = divergent.length;
   while (divergent.length > 0 && now() - startedAt < timeoutMs) {
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
     final = merge(final, await readSubjects(testbed, { subjects: divergent, ...options }));
     divergent = divergent.filter(differsIn(final));
   }

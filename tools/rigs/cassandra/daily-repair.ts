@@ -15,7 +15,7 @@ import { HOUR_MS } from '../../../app/platform/durations.ts';
 import type { TestNode } from './plan.ts';
 
 const REPAIR_TIMEOUT_MS = 120_000;
-const POLL_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 /** Resolves when the repair is recorded. @throws Error after two minutes. */
 export async function runDailyPaxosRepair({ name, address, managementUrl: url }: TestNode): Promise<void> {
@@ -36,7 +36,7 @@ export async function runDailyPaxosRepair({ name, address, managementUrl: url }:
       if (Date.now() > deadline)
         throw new Error(`${name} did not finish its Paxos repair within ${REPAIR_TIMEOUT_MS} ms`);
       now += HOUR_MS;
-      await Promise.all([tick(), wait(POLL_MS)]);
+      await Promise.all([tick(), wait(POLL_INTERVAL_MS)]);
     }
   } finally {
     await management.close();

@@ -22,7 +22,7 @@ const TIMEOUT_MS = 300_000;
  */
 const STATE_TIMEOUT_MS = 2000;
 const FAILURE_DETECTION_TIMEOUT_MS = 180_000;
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 /** Sends JMX requests to one node on a temporary client. @throws ManagementError if the node does not respond. */
 async function callJmx<const Requests extends readonly JmxRequest<unknown>[]>(
@@ -71,7 +71,7 @@ export async function waitUntilSeenDown(
   nodes: readonly TestNode[],
   { by }: { by: readonly TestNode[] },
 ): Promise<void> {
-  await waitWhile({ timeoutMs: FAILURE_DETECTION_TIMEOUT_MS, intervalMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs: FAILURE_DETECTION_TIMEOUT_MS, intervalMs: POLL_INTERVAL_MS }, async () => {
     const views = await Promise.all(by.map(readUnreachablePeers));
     if (views.every((view) => nodes.every(({ address }) => view.includes(address)))) return undefined;
     return `the nodes were not marked down within ${FAILURE_DETECTION_TIMEOUT_MS} ms`;

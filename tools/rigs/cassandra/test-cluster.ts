@@ -61,7 +61,7 @@ export interface TestCluster {
   destroy(): Promise<void>;
 }
 
-const POLL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 const GOSSIP_TIMEOUT_MS = 180_000;
 /**
  * The time allowed for a node to start. It is long, because a node that restarts after an hour of load must replay a
@@ -133,7 +133,7 @@ export async function acquireTestCluster(runFolder: string): Promise<TestCluster
     close: async () => release(),
     destroy: async () => {
       process.kill(Number(await readFile(files.pid, 'utf8')), 'SIGTERM');
-      while (existsSync(runFolder)) await sleep(POLL_MS);
+      while (existsSync(runFolder)) await sleep(POLL_INTERVAL_MS);
     },
   };
 }

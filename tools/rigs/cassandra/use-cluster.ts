@@ -20,7 +20,7 @@ import { acquireTestCluster, type TestCluster } from './test-cluster.ts';
 const START_TIMEOUT_MS = 900_000;
 /** Timeout for a `beforeAll` that acquires the cluster. It includes waiting for other test files to release it. */
 export const CLUSTER_WAIT_TIMEOUT_MS = 2_700_000;
-const POLL_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /**
  * Acquires the test run's shared cluster until `close`. The first caller starts it, and it is destroyed when the run
@@ -131,6 +131,6 @@ async function waitUntilReady(runFolder: string, { printProgress }: WaitOptions)
       const log = await readFile(files.log, 'utf8').catch(() => '');
       throw new Error(`the test cluster did not start: ${status?.progress.at(-1) ?? 'no supervisor'}\n${log}`);
     }
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -5,7 +5,7 @@ import { waitWhile } from '../../waiting.ts';
 import { readNodeState } from './management.ts';
 import type { TestNode } from './plan.ts';
 
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 /** Reads a node's state, or returns undefined if it does not respond. */
 async function tryReadState(node: TestNode) {
@@ -25,7 +25,7 @@ interface WaitOptions {
 
 /** Waits until a node serves clients. @throws Error with the node's mode on timeout. */
 export async function waitUntilServing(node: TestNode, { timeoutMs, throwIfAborted }: WaitOptions): Promise<void> {
-  await waitWhile({ timeoutMs, intervalMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs, intervalMs: POLL_INTERVAL_MS }, async () => {
     const state = await tryReadState(node);
     if (state?.OperationMode === 'NORMAL' && state.NativeTransportRunning) return undefined;
     throwIfAborted?.();
@@ -42,7 +42,7 @@ export async function waitForGossip(
   nodes: readonly TestNode[],
   { timeoutMs, throwIfAborted }: WaitOptions,
 ): Promise<void> {
-  await waitWhile({ timeoutMs, intervalMs: POLL_MS }, async () => {
+  await waitWhile({ timeoutMs, intervalMs: POLL_INTERVAL_MS }, async () => {
     const results = await Promise.all(nodes.map((node) => findGossipProblem(node, nodes)));
     const failures = results.filter((problem) => problem !== undefined);
     if (failures.length === 0) return undefined;

@@ -7,7 +7,7 @@ import type { QueueReader } from '../queue/reader.ts';
 import { createMetricAggregator, mayHaveMetrics } from './log-metrics.ts';
 
 const READ_BYTES = 2 ** 20;
-const SEND_EVERY_MS = 60_000;
+const SEND_INTERVAL_MS = 60_000;
 const LOG_EVERY_MS = 600_000;
 /** CloudWatch accepts 1,000 data points per call. The remainder is reserved for the router's own metrics. */
 const MAX_BATCH_SIZE = 900;
@@ -28,7 +28,7 @@ interface MetricsSenderOptions {
   readonly name: string;
   readonly put: PutMetrics;
   /** @default a minute */
-  readonly sendEveryMs?: number;
+  readonly sendIntervalMs?: number;
   readonly now: () => number;
   readonly signal: AbortSignal;
   readonly log: Log;
@@ -36,7 +36,7 @@ interface MetricsSenderOptions {
 
 /** Publishes metrics until `signal` aborts. The last minute's lines are processed again after the next start. */
 export async function sendMetrics(options: MetricsSenderOptions): Promise<void> {
-  const { reader, name, takeRefusedCount, put, sendEveryMs = SEND_EVERY_MS, now, signal, log } = options;
+  const { reader, name, takeRefusedCount, put, sendIntervalMs = SEND_INTERVAL_MS, now, signal, log } = options;
   const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   const metrics = createMetricAggregator(now);
   let rejectedLines = 0;
@@ -75,7 +75,7 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
     const frames = await reader.read(READ_BYTES);
     for (const frame of frames) if (mayHaveMetrics(frame.frame)) metrics.add(toLogDocument(frame));
     readPosition = frames.at(-1)?.end ?? readPosition;
-    if (performance.now() - sentAt >= sendEveryMs) await send();
+    if (performance.now() - sentAt >= sendIntervalMs) await send();
     // Bound memory during an outage by dropping the oldest data points.
     if (metrics.size() > MAX_BUFFERED_POINTS) metrics.drop(metrics.size() - MAX_BUFFERED_POINTS);
   }

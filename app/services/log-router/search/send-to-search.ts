@@ -18,7 +18,7 @@ export const MAX_CONCURRENT_BULKS = 4;
 /** Delay after the reader has caught up, so that lines accumulate into fewer, larger requests. */
 const LINGER_MS = 250;
 /** Poll interval for the index template. Nothing is sent until it exists. */
-const TEMPLATE_EVERY_MS = 5000;
+const TEMPLATE_INTERVAL_MS = 5000;
 const LOG_EVERY_MS = 60_000;
 
 interface SearchSenderOptions {
@@ -30,7 +30,7 @@ interface SearchSenderOptions {
   /** Delay between reads. @default none while there is a backlog */
   readonly pauseMs?: number;
   /** Poll interval for the index template. @default 5 s */
-  readonly templateEveryMs?: number;
+  readonly templateIntervalMs?: number;
   readonly now: () => number;
   readonly signal: AbortSignal;
   readonly log: Log;
@@ -82,7 +82,7 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
  * types.
  */
 async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
-  const { client, templateEveryMs = TEMPLATE_EVERY_MS, signal, log } = options;
+  const { client, templateIntervalMs = TEMPLATE_INTERVAL_MS, signal, log } = options;
   const mayLog = createLogThrottle({ intervalMs: LOG_EVERY_MS, now: () => performance.now() });
   while (!signal.aborted) {
     try {
@@ -93,7 +93,7 @@ async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
       if (!signal.aborted && mayLog())
         log.warn({ err: error }, 'cannot check the OpenSearch index template: lines stay queued');
     }
-    await ignoreAbortError(wait(templateEveryMs, undefined, { signal }), signal);
+    await ignoreAbortError(wait(templateIntervalMs, undefined, { signal }), signal);
   }
 }
 

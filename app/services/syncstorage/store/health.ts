@@ -14,7 +14,7 @@ const MIB = 1_048_576;
  */
 const FREE_BYTES_MIN = 8 * MIB;
 /** The minimum interval between test writes. It limits the fsync calls that anonymous callers can trigger. */
-const PROBE_EVERY_MS = 5000;
+const PROBE_INTERVAL_MS = 5000;
 
 export interface StorageHealth {
   /**
@@ -52,7 +52,7 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
           'the disk is full',
           `${file}: ${free} bytes are free, ${FREE_BYTES_MIN} are required; free some space`,
         );
-      if (!hasFailed && now() - probedAt < PROBE_EVERY_MS) return false;
+      if (!hasFailed && now() - probedAt < PROBE_INTERVAL_MS) return false;
       try {
         // After a failure, test a full-size write, because free space does not reflect disk quotas or file size limits.
         if (hasFailed) writeProbe.run(LIMITS.max_request_bytes);

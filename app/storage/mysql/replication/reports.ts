@@ -14,7 +14,7 @@ const KEY_PREFIX = 'replica:';
 const REPORT_LIFETIME_MS = DAY_MS;
 /** Several probes of each caller, and well within the timeout of an operator command. */
 const WAIT_MS = 10_000;
-const POLL_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const REPLICAS_MAX = 100;
 
 export async function storeReport(database: Database, replica: string, micros: number): Promise<void> {
@@ -40,6 +40,6 @@ export async function waitForReports(database: Database, { micros }: Position): 
       .execute();
     if (lagging.length === 0 || performance.now() >= deadline)
       return lagging.map(({ limitKey }) => limitKey.slice(KEY_PREFIX.length));
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }

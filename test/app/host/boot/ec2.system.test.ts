@@ -17,7 +17,7 @@ import { until } from '../../../../tools/waiting.ts';
 import { allocateAddress, createVolume, ec2Of, recordingLog, runInstance, ZONE } from './rig.ts';
 
 const DEFAULT_WAIT_MS = 60_000;
-const POLL_EVERY_MS = 5;
+const POLL_INTERVAL_MS = 5;
 
 let moto: Moto;
 let ec2: EC2Client;
@@ -39,7 +39,7 @@ function newTag(key = 'picl-idp:volume'): Tag {
 
 function attachTo(instanceId: string, tag: Tag, { waitMs = DEFAULT_WAIT_MS, client = ec2 } = {}) {
   const { log, said } = recordingLog();
-  const pollOptions = { timeoutMs: waitMs, intervalMs: POLL_EVERY_MS, clock: systemClock };
+  const pollOptions = { timeoutMs: waitMs, intervalMs: POLL_INTERVAL_MS, clock: systemClock };
   return { said, attached: attachVolume({ ec2: client, log }, { tag, zone: ZONE, instanceId }, pollOptions) };
 }
 

@@ -44,7 +44,7 @@ beforeEach(async () => {
     takeRefusedCount: () => refusals.shift() ?? 0,
     name: 'log-router-1',
     put: (data) => put(data),
-    sendEveryMs: 0,
+    sendIntervalMs: 0,
     now: () => now,
     signal: ending.signal,
     log,

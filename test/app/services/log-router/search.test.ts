@@ -55,8 +55,8 @@ function start(): () => Promise<void> {
   const { signal } = ending;
   const common = { client, deliver: createDelivery({ client, refused, postpone, log }), daysKept: 14, signal, log };
   const running = [
-    sendToSearch({ ...common, reader, templateEveryMs: 20, pauseMs: 20, now: () => NOW }),
-    sendToSearch({ ...common, reader: postponed, templateEveryMs: 20, pauseMs: 50, now: () => NOW }),
+    sendToSearch({ ...common, reader, templateIntervalMs: 20, pauseMs: 20, now: () => NOW }),
+    sendToSearch({ ...common, reader: postponed, templateIntervalMs: 20, pauseMs: 50, now: () => NOW }),
   ];
   return async () => {
     ending.abort();

@@ -13,7 +13,7 @@ import type { Status } from '../../../../tools/rehearse/console/protocol.ts';
 export const START_TIMEOUT_MS = 1_500_000;
 /** After this timeout, the rehearsal and all its children are killed. */
 const STOP_TIMEOUT_MS = 60_000;
-const POLL_MS = 200;
+const POLL_INTERVAL_MS = 200;
 /** Matches the startup lines that announce a step or readiness. */
 const STEP = /^\d+:\d\d {2}(\$ .*|ready)$/;
 const READY = /^\d+:\d\d {2}ready$/m;
@@ -106,7 +106,7 @@ export async function startRehearsal(
       await stop(child);
       throw new Error(`the rehearsal did not start:\n${output}`);
     }
-    await wait(POLL_MS);
+    await wait(POLL_INTERVAL_MS);
   }
   return { ...consoleOf(env, cwd), assembly, stop: () => stop(child) };
 }

@@ -20,7 +20,7 @@ const GATEWAY = '10.40.8.1';
 const NAMES = ['secretsmanager', 'sts', 'ssm', 'ssmmessages'].map((service) => `${service}.${REGION}.amazonaws.com`);
 const SECRET = 'picl-idp/loadtest/own';
 const PAGE = "require('node:http').createServer((_, answer) => answer.end('in the machine')).listen(8025, '127.0.0.1')";
-const POLL_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const POLLS_MAX = 200;
 
 /** Redirects the metadata address to the emulated service, as a region's router does. */
@@ -118,7 +118,7 @@ async function readThrough(document: string, parameters: string, port: number): 
     for (let poll = 0; poll < POLLS_MAX; poll += 1) {
       const response = await fetch(`http://127.0.0.1:${port}`).catch(() => undefined);
       if (response !== undefined) return await response.text();
-      await sleep(POLL_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
     return 'nothing';
   } finally {

@@ -7,7 +7,7 @@ import { readDeletionAttempts } from '../../../support/topology/deletion.ts';
 
 /** An emulated deletion takes seconds. On AWS, some take longer than the minute between schedules. */
 const DELETE_TIMEOUT_MS = 60_000;
-const POLL_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 export interface DeletionAttempt {
   /** Minutes since the first schedule. */
@@ -33,7 +33,7 @@ export async function replayNight(
     if (stack === undefined || find(by) === undefined) continue;
     await stacks.delete(stack);
     const deadline = Date.now() + DELETE_TIMEOUT_MS;
-    while (find(name)?.status === 'DELETE_IN_PROGRESS' && Date.now() < deadline) await wait(POLL_MS);
+    while (find(name)?.status === 'DELETE_IN_PROGRESS' && Date.now() < deadline) await wait(POLL_INTERVAL_MS);
     attempts.push({ minute, stack: name, isGone: find(name) === undefined });
   }
   return attempts;

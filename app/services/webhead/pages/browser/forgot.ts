@@ -2,7 +2,7 @@
 
 import type { AccountsClient } from '../../../../client/client.ts';
 import { element, emailAddress, onSubmit, UserFacingError } from './form.ts';
-import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
+import { POLL_INTERVAL_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 import { isRejection } from './retries.ts';
 
@@ -18,7 +18,7 @@ export function runForgotPage(client: AccountsClient, query: URLSearchParams): v
   const watchMail = async (passwordForgotToken: string): Promise<void> => {
     latestToken = passwordForgotToken;
     for (let polls = 0; polls < MAX_POLLS; polls += 1) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       const status = await client.forgotStatus(passwordForgotToken).catch(() => undefined);
       if (latestToken !== passwordForgotToken) return;
       if (status !== undefined) showMailStatus(status);

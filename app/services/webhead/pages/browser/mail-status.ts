@@ -4,7 +4,7 @@ import type { MailStatus } from '../../../../client/client.ts';
 import { element } from './form.ts';
 
 /** The polling interval for email status. */
-export const POLL_EVERY_MS = 2000;
+export const POLL_INTERVAL_MS = 2000;
 
 export function showMailStatus({ mailFailedAt }: MailStatus): void {
   element('unsent').hidden = mailFailedAt === undefined;

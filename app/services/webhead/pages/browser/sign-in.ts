@@ -26,7 +26,7 @@ import {
 } from './firefox.ts';
 import { element, emailAddress, field, newPassword, onPress, onSubmit, runAction, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
-import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
+import { POLL_INTERVAL_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 import { isRejection } from './retries.ts';
 import { createSignInSteps } from './sign-in-steps.ts';
@@ -132,7 +132,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   /** Polls until the address is verified or the user leaves this step. */
   const pollVerification = async (pending: NonNullable<typeof pendingVerification>): Promise<void> => {
     for (let polls = 1; ; polls += 1) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       const status = await client.emailStatus(pending.opened.sessionToken).catch((error: unknown) => error);
       if (pendingVerification !== pending) return;
       showMailStatus(status as MailStatus);

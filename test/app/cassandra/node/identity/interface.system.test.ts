@@ -17,7 +17,7 @@ import { until } from '../../../../../tools/waiting.ts';
 import { ec2Of, recordingLog, runInstance, ZONE } from '../../../host/boot/rig.ts';
 
 const ENOUGH_MS = 60_000;
-const POLL_EVERY_MS = 5;
+const POLL_INTERVAL_MS = 5;
 
 let moto: Moto;
 let ec2: EC2Client;
@@ -59,7 +59,7 @@ function takeBy(
   { waitMs = ENOUGH_MS, client = ec2 } = {},
 ) {
   const { log, said } = recordingLog();
-  const patience = { timeoutMs: waitMs, intervalMs: POLL_EVERY_MS, clock: systemClock };
+  const patience = { timeoutMs: waitMs, intervalMs: POLL_INTERVAL_MS, clock: systemClock };
   return { said, taken: attachInterface({ ec2: client, log }, { tag, zone: ZONE, instanceId, address }, patience) };
 }
 

@@ -3,7 +3,7 @@
 import type { AccountsClient, PairingStatus } from '../../../../../client/client.ts';
 import { isRejection } from '../retries.ts';
 
-const POLL_EVERY_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 /**
  * Repeats a read until it returns a value.
@@ -21,7 +21,7 @@ export async function poll<Value>(
     } catch (error) {
       if (isRejection(error, 'UNKNOWN_PAIRING', 'INVALID_TOKEN', 'NOT_FOUND')) return undefined;
     }
-    await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
   return undefined;
 }
