@@ -85,7 +85,6 @@ function warnOfEmptyRestrictions(names: readonly string[], environment: Environm
   }
 }
 
-/** Formats the line for a missing or invalid setting. */
 function formatIssue(issue: z.core.$ZodIssue, values: Environment): string {
   const name = String(issue.path[0] ?? 'settings');
   const value = values[name];

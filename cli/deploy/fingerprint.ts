@@ -8,8 +8,8 @@ import type { AssembledStack } from '../topology/assembly.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';
 
 /**
- * The layers (kinds of stack) that make up a release. A rollback restores them in this order, most urgent first. It
- * need not restore the `images` layer, because old AMIs are retained.
+ * The layers (kinds of stack) that make up a release. Within a region, a rollback restores them in this order, most
+ * urgent first, unless they depend on each other. It leaves `images` alone, because old AMIs are retained.
  */
 export const RELEASE_LAYERS: readonly (string | undefined)[] = [
   'services',
@@ -27,7 +27,6 @@ export function fingerprintOf(stacks: readonly AssembledStack[]): string {
   return hashOf(templateHashes.sort());
 }
 
-/** Whether two sets of stacks have the same fingerprint. */
 export function haveSameRelease(left: readonly AssembledStack[], right: readonly AssembledStack[]): boolean {
   return fingerprintOf(left) === fingerprintOf(right);
 }

@@ -5,7 +5,7 @@
  * - `current` and `previous`: the releases of the last two finished deploys.
  * - `rollout`: an unfinished deploy. If that is replacing a release (`isReplacingRelease`), `rollout.from` is the old
  *   one. `rollout.rollbackCause` is set once a rollback has started.
- * - `rejected`: the release that the last rollback undid. The next deploy clears it.
+ * - `rejected`: the last release that was rolled back, or that failed and could not be. The next deploy clears it.
  */
 
 import { stackMinutes } from '../plan/stack-queue.ts';

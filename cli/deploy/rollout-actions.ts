@@ -126,7 +126,6 @@ async function initAccountsStore(context: Context, survey: Survey, command: Stor
   await record.update(isStoreInUse ? { rollout, schema: afterMigrations(schema) } : { rollout });
 }
 
-/** Runs `cluster migrate`. */
 async function migrateAccountsStore(context: Context, { record, schema }: Survey, command: Command): Promise<void> {
   const migrated = afterMigrations(schema);
   // First raise the version that releases must support, because even an interrupted migration can exclude older ones.

@@ -1,4 +1,4 @@
-/** Computes when the next backup of a box (the single-host deployment) is due. Times are in ms since the epoch. */
+/** Computes when the next backup of a box is due. Times are in ms since the epoch. */
 
 import { HOUR_MS } from '../../platform/durations.ts';
 

@@ -1,4 +1,4 @@
-/** Locks the data folder of a box (the single-host deployment), so that no box runs on it during a restore. */
+/** Locks the data folder of a box, so that no box runs on it during a restore. */
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';

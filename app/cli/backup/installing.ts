@@ -1,4 +1,4 @@
-/** Validates an unpacked backup, and installs it in the data folder of a box (the single-host deployment). */
+/** Validates an unpacked backup, and installs it in the data folder of a box. */
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Refuses to back up the data folder of a box (the single-host deployment) if the backup would lack data. */
+/** Refuses to back up the data folder of a box if the backup would lack data. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
