@@ -8,7 +8,7 @@ import { unstage } from '../../box/data-folder/replacing.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-accounts-files.ts';
 import { USER_NOTES_FILE, userNotesSchema } from '../../box/users/notes.ts';
 import { allowListSchema, EMPTY_ALLOW_LIST } from '../../services/tokenserver/allowed-users.ts';
-import { readSecretFile } from './secrets.ts';
+import { readSecretFile } from './secret-files.ts';
 
 interface AllowListOptions {
   /** The unpacked backup. */

@@ -13,7 +13,7 @@ import { readCopiedSecret } from '../../platform/secrets.ts';
 import { hasUsableAllowList } from './allow-list.ts';
 import { checkDatabases } from './database-checks.ts';
 import { readFolderKeyring } from './keyrings.ts';
-import { KEYRING } from './secrets.ts';
+import { KEYRING } from './secret-files.ts';
 import { type BackupSummary, summarizeCopy } from './summary.ts';
 
 const CERTIFICATE = 'https/certificate.pem';

@@ -10,7 +10,7 @@ import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { decodeKeyring, keyringSecret, missingKeyId } from '../../services/dbwriter/keyring.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
-import { KEYRING, readSecretFile } from './secrets.ts';
+import { KEYRING, readSecretFile } from './secret-files.ts';
 
 interface KeyringChoice {
   readonly from: 'folder' | 'backup';

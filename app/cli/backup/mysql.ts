@@ -15,7 +15,7 @@ import type { Database } from '../../storage/sql/schema.ts';
 import { isUsableStore } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { hasAllKeys, readFolderKeyring, undecryptableWarnings } from './keyrings.ts';
-import { KEYRING } from './secrets.ts';
+import { KEYRING } from './secret-files.ts';
 import { readUserList, type UserList } from './user-list.ts';
 
 const PAGE_ROWS = 10_000;

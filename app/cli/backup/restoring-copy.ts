@@ -33,7 +33,7 @@ import { checkSpaceForMounted } from './installing.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { erasePasswordHistory, readOffSwitches } from './password-history.ts';
 import { describeReplaced } from './restore-report.ts';
-import { KEYRING } from './secrets.ts';
+import { KEYRING } from './secret-files.ts';
 
 const REPLACED_FOLDER_PATTERN = /before-restore-\d+$/;
 

@@ -23,7 +23,7 @@ import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { formatReport, type RestoreResult } from './restore-report.ts';
 import { isS3Url } from './s3.ts';
-import { SIGNING_KEYS } from './secrets.ts';
+import { SIGNING_KEYS } from './secret-files.ts';
 import { countUsers, readServerId } from './server.ts';
 import { type ArchiveSource, openSource, PIPE } from './streams.ts';
 

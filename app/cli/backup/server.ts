@@ -13,7 +13,7 @@ import { ignoreMissing } from '../../platform/file-errors.ts';
 import { allowListSchema } from '../../services/tokenserver/allowed-users.ts';
 import { immutableUri } from './databases.ts';
 import { hasAllKeys, readFolderKeyring } from './keyrings.ts';
-import { readSecretFile } from './secrets.ts';
+import { readSecretFile } from './secret-files.ts';
 import { readUserList } from './user-list.ts';
 
 const SERVER_ID_CHARACTERS = 8;

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { BackupRefused, USER_LIST_FILE } from '../../box/archive/manifest.ts';
-import { readSecretFile } from './secrets.ts';
+import { readSecretFile } from './secret-files.ts';
 
 const userListSchema = z.object({
   accounts: z.int(),

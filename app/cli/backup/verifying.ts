@@ -9,7 +9,7 @@ import { type Output, progressLine } from '../options.ts';
 import { checkCopy, failuresOf } from './checking.ts';
 import { withWorkFolder } from './files.ts';
 import { createProgressReporter } from './progress.ts';
-import { SIGNING_KEYS } from './secrets.ts';
+import { SIGNING_KEYS } from './secret-files.ts';
 import { openSource, PIPE } from './streams.ts';
 import { operatorNotes } from './summary.ts';
 

@@ -8,7 +8,7 @@ import { adoptDatabase } from '../../box/mysql/ownership.ts';
 import { trackNewFiles } from '../../platform/file-owner.ts';
 import { readKeyring } from '../../services/dbwriter/keyring.ts';
 import { logInToMysql } from '../../storage/mysql/connection-file.ts';
-import { KEYRING } from '../backup/secrets.ts';
+import { KEYRING } from '../backup/secret-files.ts';
 import { defaultDataFolder, type Endpoint, type Output, progressLine } from '../options.ts';
 import * as identities from './identity.ts';
 import { moveStore, undoMove } from './move.ts';

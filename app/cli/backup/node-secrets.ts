@@ -1,0 +1,94 @@
+/**
+ * Chooses the secrets that the token server shares with storage nodes after a restore: the data folder's, the backup's,
+ * or new ones. The staged file, which starts as the backup's, is installed unless this module unstages it.
+ */
+
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { BackupRefused } from '../../box/archive/manifest.ts';
+import { RECORDS_FILE } from '../../box/data-folder/layout.ts';
+import { isReadOnly } from '../../box/data-folder/ownership.ts';
+import { OLD_NODE_SECRETS_MARKER, unstage } from '../../box/data-folder/replacing.ts';
+import { createSigningSecret, type SigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import { NODE_SECRETS_FILE, readSecretFile, writeJson } from './secret-files.ts';
+
+export interface NodeSecretsOptions {
+  /** The unpacked backup. */
+  readonly staging: string;
+  /** The data folder. */
+  readonly folder: string;
+  /** Whether the data folder's secrets are known to be no older than the backup's. */
+  readonly isFolderNewer: boolean;
+  /** Whether the data folder keeps its accounts, instead of getting the backup's. */
+  readonly keepsAccounts: boolean;
+  /** Whether the backup is of a server with its own accounts, rather than an external accounts service. */
+  readonly hasLocalAccounts: boolean;
+}
+
+type NodeSecretsChoice =
+  | { readonly kind: 'kept' | 'kept-read-only' | 'created' }
+  /** `urlsToRotate` are the storage nodes whose secrets the operator should replace. */
+  | { readonly kind: 'restored'; readonly urlsToRotate: readonly string[] };
+
+/** @throws BackupRefused if the backup's accounts are external, and no file says where they are */
+export async function stageNodeSecrets(options: NodeSecretsOptions): Promise<NodeSecretsChoice> {
+  const { staging, folder, isFolderNewer } = options;
+  const inFolder = await readSecretFile(join(folder, NODE_SECRETS_FILE), signingSecretSchema);
+  const inBackup = await readSecretFile(join(staging, NODE_SECRETS_FILE), signingSecretSchema);
+  if (inBackup === undefined) return keepOrCreate(inFolder, options);
+
+  const canKeep = inFolder !== undefined && canReplaceBackupFile(inFolder, inBackup, options);
+  // A newer file stays, so that a restore does not undo rotations made after the backup.
+  if (canKeep && isFolderNewer) {
+    unstage(staging, NODE_SECRETS_FILE);
+    return { kind: 'kept' };
+  }
+  if (canKeep && isReadOnly(folder, NODE_SECRETS_FILE)) {
+    unstage(staging, NODE_SECRETS_FILE);
+    return { kind: 'kept-read-only' };
+  }
+  // The backup's secrets may have leaked since. This marker makes the next start rotate that of the built-in node.
+  await writeFile(join(staging, OLD_NODE_SECRETS_MARKER), '', { mode: 0o600 });
+  return { kind: 'restored', urlsToRotate: listNodesToRotate(staging, inBackup) };
+}
+
+function canReplaceBackupFile(inFolder: SigningSecret, inBackup: SigningSecret, options: NodeSecretsOptions): boolean {
+  // `metricsKey` is generated with the file and never rotated, so it tells whether both are versions of one file.
+  if (inFolder.metricsKey !== inBackup.metricsKey) return false;
+  if (options.keepsAccounts) return true;
+  // The backup's accounts are installed, so the file must name the service that they come from.
+  return inFolder.accountsHost === inBackup.accountsHost;
+}
+
+/** Handles a backup whose own file is missing or corrupt. */
+async function keepOrCreate(inFolder: SigningSecret | undefined, options: NodeSecretsOptions): Promise<NodeSecretsChoice> {
+  const { staging, folder, hasLocalAccounts } = options;
+  if (inFolder !== undefined && matchesKindOfAccounts(inFolder, options)) {
+    unstage(staging, NODE_SECRETS_FILE);
+    return { kind: 'kept' };
+  }
+  // A new file would not name the external accounts service.
+  if (!hasLocalAccounts)
+    throw new BackupRefused(
+      `it has no usable ${NODE_SECRETS_FILE}, which names its accounts service: create one in ${folder} as docs/reference/data-files.md says`,
+    );
+  await writeJson(join(staging, NODE_SECRETS_FILE), createSigningSecret());
+  return { kind: 'created' };
+}
+
+/** Whether the data folder's file is for the kind of accounts, local or external, that it has after the restore. */
+function matchesKindOfAccounts(inFolder: SigningSecret, options: NodeSecretsOptions): boolean {
+  if (options.keepsAccounts) return true;
+  const namesExternalService = inFolder.accountsHost !== undefined;
+  return options.hasLocalAccounts ? !namesExternalService : namesExternalService;
+}
+
+/** Returns the URLs of all storage nodes, or none if there is only the built-in one, which needs no operator. */
+function listNodesToRotate(staging: string, { nodeSecrets }: SigningSecret): readonly string[] {
+  const nodeUrls = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
+  // A records database means that one of the nodes is the built-in one.
+  const builtInNodeCount = existsSync(join(staging, RECORDS_FILE)) ? 1 : 0;
+  const hasExternalNodes = nodeUrls.length > builtInNodeCount;
+  return hasExternalNodes ? nodeUrls : [];
+}
