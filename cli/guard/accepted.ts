@@ -26,7 +26,7 @@ export const NOTHING_ACCEPTED: AcceptedChanges = { resources: [], neverDeployed:
 export function readAccepted(base: string, folder: string): AcceptedChanges {
   const path = join(folder, ACCEPTED_FILE);
   if (!existsSync(path)) return NOTHING_ACCEPTED;
-  return parseAccepted(tryGit(folder, 'show', `${base}:./${ACCEPTED_FILE}`) ?? '', readFileSync(path, 'utf8'));
+  return parseAddedLines(tryGit(folder, 'show', `${base}:./${ACCEPTED_FILE}`) ?? '', readFileSync(path, 'utf8'));
 }
 
 /**
@@ -47,7 +47,7 @@ export function findNeverDeployedCommit(base: string, folder: string): string | 
  * Parses the lines that are in `after` but not in `before`. A line therefore accepts only the change that adds the
  * line.
  */
-export function parseAccepted(before: string, after: string): AcceptedChanges {
+export function parseAddedLines(before: string, after: string): AcceptedChanges {
   const added = normalizedLines(after);
   for (const line of normalizedLines(before)) if (added.includes(line)) added.splice(added.indexOf(line), 1);
   const entries = added.map((line) => {

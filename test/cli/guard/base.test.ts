@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { parseAccepted } from '../../../cli/guard/accepted.ts';
+import { parseAddedLines } from '../../../cli/guard/accepted.ts';
 import { findBase, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../../../cli/guard/base.ts';
 import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
 import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
@@ -119,18 +119,18 @@ test.each([
 describe('regions/accepted-changes.txt', () => {
   test('accepts only what was added since the base commit', () => {
     const before = 'never-deployed qa\naccept qa-eu-west-1-data/Old\n';
-    expect(parseAccepted(before, `${before}# A comment.\naccept a/One b # unused\n`)).toEqual({
+    expect(parseAddedLines(before, `${before}# A comment.\naccept a/One b # unused\n`)).toEqual({
       resources: ['a/One', 'b'],
       neverDeployed: [],
     });
   });
 
   test('accepts a line again when it is added again, but not when its comment changes', () => {
-    expect(parseAccepted('never-deployed qa', 'never-deployed qa\nnever-deployed qa').neverDeployed).toEqual(['qa']);
-    expect(parseAccepted('never-deployed qa', 'never-deployed  qa # at that time').neverDeployed).toEqual([]);
+    expect(parseAddedLines('never-deployed qa', 'never-deployed qa\nnever-deployed qa').neverDeployed).toEqual(['qa']);
+    expect(parseAddedLines('never-deployed qa', 'never-deployed  qa # at that time').neverDeployed).toEqual([]);
   });
 
   test.each(['allow qa', 'accept'])('refuses the line "%s"', (line) => {
-    expect(() => parseAccepted('', line)).toThrow(`got "${line}", allowed: "accept NAME..."`);
+    expect(() => parseAddedLines('', line)).toThrow(`got "${line}", allowed: "accept NAME..."`);
   });
 });
