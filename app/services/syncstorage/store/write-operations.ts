@@ -1,13 +1,18 @@
 /**
- * The operations of the SQLite record store by which clients write. They are generators: `yield promise` waits like
- * `await`, and a bare `yield` lets other users' requests run.
+ * The operations of the SQLite record store by which clients write. They are generators, which pause at each `yield`:
+ * `yield promise` waits like `await`, and a bare `yield` lets other users' requests run.
  *
- * SQL triggers copy each login that a write replaces or deletes to the user's password history. The operations here
- * only remove such copies, in three ways:
+ * If another program has locked the database, an operation is restarted as a whole, but only before its first pause.
+ * After that, only the commit of a batch and the steps that follow it wait for the lock. Other steps fail the request.
+ *
+ * SQL triggers copy each saved password that a write replaces or deletes to the user's password history. The operations
+ * here only remove such copies, in three ways:
  * - `eraseIfKeyChanged` removes all of them if the account's encryption key has changed, as after a password reset. It
  *   runs before the write, so that a history never mixes copies under two keys.
  * - `trim` removes the oldest ones, until the history is within its size limits.
- * - `discard` removes all of them from an abandoned uid: one whose account was deleted or has moved to a new uid.
+ * - `discard` removes all of them from a revoked uid: one whose account was deleted or has moved to a new uid.
+ *
+ * A `Caller` is the user who makes the request, and a `Target` is a `Caller` with a collection.
  */
 
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
@@ -24,7 +29,7 @@ import type { StorageWriter } from './writer.ts';
 interface Dependencies extends WriteCheckDependencies {
   readonly writer: StorageWriter;
   readonly cleaner: Cleaner;
-  /** A user's lease lets one device at a time fill an empty storage. */
+  /** A lease lets one device at a time fill an empty storage. Each write may carry an update that renews or ends it. */
   readonly leases: Leases;
   readonly history: HistoryRemoval;
   /** Waits while another program, such as a backup, holds SQLite's write lock. */
@@ -54,8 +59,10 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       if (affectsHistory) yield* history.trim(target.uid);
       recheckRevocation(deps, target);
 
-      const { changes, batch, isLast, restoresOver } = upload;
+      // A batch is an upload in several requests, whose records become visible together after the last one.
+      const { changes, batch, isLast } = upload;
       if (!isLast) {
+        // The first request of a batch has no batch id yet.
         const batchId = batch ?? batches.start(target);
         yield* batches.add(batchId, changes);
         yield* storeLeaseAndFlush(deps, target);
@@ -63,7 +70,8 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       }
       let modified: number;
       if (batch === undefined) {
-        modified = writer.write(target, changes, restoresOver);
+        // The upload is a single request. `restoresOver` is set if it brings back passwords from the history.
+        modified = writer.write(target, changes, upload.restoresOver);
       } else {
         yield* batches.add(batch, changes);
         modified = yield* commitBatch(deps, target, batch);
@@ -78,24 +86,25 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       const { ids } = deletion;
       validateDeletion(reader, target, deletion);
       if (isHistoryCollection(collection)) history.eraseIfKeyChanged(target);
-      const time = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
+      // Without ids, the whole collection is deleted.
+      const modified = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
       yield* finishCollectionWrite(deps, target);
-      return time;
+      return modified;
     },
 
-    *deleteAll(caller, check) {
+    *deleteAll(caller, checkPrecondition) {
       yield* prepareAccess(caller);
-      check(reader.userModified(caller.uid));
+      checkPrecondition(reader.userModified(caller.uid));
       history.eraseIfKeyChanged(caller);
-      const time = atomically(() => {
-        const modified = writer.deleteCollections(caller.uid);
-        discardHistoryOfAbandonedUid(deps, caller);
-        return modified;
+      const modified = atomically(() => {
+        const deletedAt = writer.deleteCollections(caller.uid);
+        discardHistoryOfRevokedUid(deps, caller);
+        return deletedAt;
       });
       // A caller that passes no lease update, such as the operator, deletes the lease with the data.
       if (caller.leaseUpdate === undefined) leases.remove(caller.uid);
       yield* storeLeaseAndFlush(deps, caller);
-      return time;
+      return modified;
     },
 
     *updateLease(caller) {
@@ -106,11 +115,12 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
 }
 
 /**
- * Rejects an upload whose uid was abandoned while the upload was paused. That can happen because the administrative
- * write that records this in `revoked` does not wait for the user's running request.
+ * Repeats the check of `validateUpload` that the uid is not revoked. The dbwriter may have revoked it while the upload
+ * was paused, because a revocation does not wait for the user's running request.
  */
 function recheckRevocation({ revoked }: Dependencies, target: Target): void {
-  checkUidNotRevoked(areUploadsRevoked(target, revoked.revokedAt(target.uid)));
+  const isRevoked = areUploadsRevoked(target, revoked.revokedAt(target.uid));
+  checkUidNotRevoked(isRevoked);
 }
 
 /**
@@ -121,8 +131,6 @@ function* commitBatch(deps: Dependencies, target: Target, batchId: string): Task
   const { writer, writeLock } = deps;
   // Let other users' requests run between the batch's last records and its commit.
   yield;
-  // Retry while another program has locked the database. write-runner.ts does that by restarting the whole operation,
-  // but only if the operation has not paused yet, and this one just has.
   const waitForLockOrRethrow = writeLock.createWaiter();
   for (;;) {
     recheckRevocation(deps, target);
@@ -140,17 +148,16 @@ function* commitBatch(deps: Dependencies, target: Target, batchId: string): Task
  * 1. Makes the write durable.
  * 2. Applies the write's batch, if any, to the collection. The writer also stores a large upload or deletion as a
  *    batch. This step needs no flush, because it is repeated after a crash.
- * 3. Discards the password history if the uid is abandoned.
+ * 3. Discards the password history if the uid is revoked.
  */
 function* finishCollectionWrite(deps: Dependencies, target: Target): Task {
   const { writer, writeLock } = deps;
   yield* storeLeaseAndFlush(deps, target);
-  // The flush has paused the operation, so steps 2 and 3 retry on a locked database as `commitBatch` does.
   const waitForLockOrRethrow = writeLock.createWaiter();
   for (;;) {
     try {
       yield* writer.applyCommittedBatch(target.uid);
-      if (isHistoryCollection(target.collection)) discardHistoryOfAbandonedUid(deps, target);
+      if (isHistoryCollection(target.collection)) discardHistoryOfRevokedUid(deps, target);
       return;
     } catch (error) {
       yield waitForLockOrRethrow(error);
@@ -159,8 +166,8 @@ function* finishCollectionWrite(deps: Dependencies, target: Target): Task {
 }
 
 /**
- * Stores the caller's lease update, and makes it durable together with the preceding write. A crash between the two
- * transactions is safe: the client got no response, and the code that grants leases also checks the stored records.
+ * Stores the caller's lease update, if any, and makes it durable together with the preceding write. A crash between the
+ * two is safe: the client got no response, and an outdated lease is detected by comparing it with the stored records.
  */
 function* storeLeaseAndFlush({ leases, flush }: Dependencies, caller: Caller): Task {
   try {
@@ -172,10 +179,10 @@ function* storeLeaseAndFlush({ leases, flush }: Dependencies, caller: Caller): T
 }
 
 /**
- * Discards the password history of an abandoned uid, so that deleting its logins leaves no copies. Such a deletion
- * comes from the operator's `purge` command, or from a device whose token was issued before the uid was abandoned.
+ * Discards the password history of a revoked uid, so that deleting its passwords leaves no copies. Such a deletion
+ * comes from the operator's `purge` command, or from a device whose token was issued before the revocation.
  */
-function discardHistoryOfAbandonedUid({ history, revoked }: Dependencies, caller: Caller): void {
+function discardHistoryOfRevokedUid({ history, revoked }: Dependencies, caller: Caller): void {
   // The operator's tokens are recognized by a reserved `validAt` value.
   const isOperator = caller.validAt === OPERATOR_VALID_AT;
   if (isOperator || areUploadsRevoked(caller, revoked.revokedAt(caller.uid))) history.discard(caller.uid);
