@@ -1,14 +1,16 @@
 /**
- * Storage interfaces for accounts, and the limits that go with them. Every service may use the reader; only the
- * dbwriter service uses the writable store. Terms in the names:
+ * The storage interfaces for accounts. Every service may use the reader; only the dbwriter service uses the writable
+ * store. Terms in the names:
  * - sealed: encrypted.
  * - kill, dead: revoke, revoked. `deadAt` is the time to record for the revocation.
+ * - confirmed: checked in all regions. An unconfirmed read is cheaper, but may miss another region's latest write.
+ * - stored id: the hash of a token's id, under which the token is stored.
  * - generation: increases with each new password, which revokes the tokens of older generations.
- * - security record: one encrypted value with an account's second factor, recovery key and operator lock.
+ * - security record: one encrypted value with an account's second factor and recovery key, and an operator's lock.
  * - device command: a message from one device to another.
+ * - feed: a region's log of account events.
  */
 
-import { DEVICES_MAX } from '../domain/accounts/device-limit.ts';
 import type { Hex } from '../domain/accounts/hex.ts';
 import type { MailReader, MailStore } from './mail-ports.ts';
 import type {
@@ -44,9 +46,8 @@ export interface AccountKey {
 }
 
 /**
- * Every method may throw StoreUnavailable. A result of `undefined` is authoritative, because a multi-region store
- * checks all regions before it reports a record as missing. It also checks all regions if a token has a newer
- * generation than its account, which means that the local account row is stale.
+ * Every method may throw StoreUnavailable. A record that is found comes from the local region, and may be stale. A
+ * result of `undefined` is confirmed. So is an account whose local row has an older generation than its token.
  */
 export interface AccountReader extends MailReader {
   /**
@@ -68,12 +69,12 @@ export interface AccountReader extends MailReader {
     options?: { readonly unconfirmed: boolean },
   ): Promise<TokenWithAccount<OneTimeTokenRecord> | undefined>;
   /**
-   * Lists up to {@link DEVICES_MAX} devices whose session is not revoked, oldest first. Callers must skip sessions of
+   * Lists up to `DEVICES_MAX` devices whose session is not revoked, oldest first. Callers must skip sessions of
    * an older generation.
    */
   devicesOf(account: AccountKey): Promise<readonly DeviceWithSession[]>;
   /**
-   * Lists up to {@link SESSIONS_MAX} unrevoked sessions and refresh tokens, newest first. Callers must skip those of an
+   * Lists up to `SESSIONS_MAX` unrevoked sessions and refresh tokens, newest first. Callers must skip those of an
    * older generation.
    */
   sessionsOf(account: Pick<AccountKey, 'uid'>): Promise<readonly SessionRecord[]>;
@@ -87,23 +88,49 @@ export interface AccountReader extends MailReader {
 export interface NewPassword {
   readonly generation: number;
   readonly keysChangedAt: number;
+  /** Selects the server's password hash function. */
   readonly verifierVersion: AccountRecord['verifierVersion'];
   readonly authSalt: Hex;
   readonly sealedSecrets: string;
   /**
-   * The exact form of the email address from which the client derived the password hash. If undefined, the previous
-   * password's spelling is kept as a hint.
+   * The exact form of the email address from which the client derived the password hash. If undefined, the stored one
+   * stays, as the best guess for the next sign-in.
    */
   readonly spelling?: SealedAccountRecord['spelling'];
+  /** The generation of the password for which `spelling` is known to be right. */
   readonly spellingGeneration?: SealedAccountRecord['spellingGeneration'];
 }
 
 /**
- * The operations from which the dbwriter's commands are built. Each is atomic: if callers race, at most one succeeds.
- * `events` are in the feed (the region's log of account events) before the operation is acknowledged, and are never
- * delivered if it was not applied.
+ * The operations from which the dbwriter's commands are built. Each is atomic. Its `events` are in the feed before it
+ * is acknowledged, and are never delivered if it was not applied.
  */
-export interface AccountStore extends AccountReader, MailStore {
+export interface AccountStore
+  extends AccountReader,
+    AccountOperations,
+    SessionOperations,
+    OneTimeTokenOperations,
+    DeviceOperations,
+    FeedOperations,
+    MailStore {
+  /**
+   * Atomically updates a rate limit counter, and returns the last result of `change`, which is called again on
+   * conflict. If a response is lost, the update may be applied twice, so a counter can be too high but never too low.
+   */
+  changeLimit(
+    key: string,
+    options: { now: number; change: (record: LimitRecord | undefined) => LimitRecord | undefined },
+  ): Promise<LimitRecord | undefined>;
+
+  /**
+   * Removes one batch of expired rows and expired unverified accounts. A store with TTLs uses this call to repair its
+   * indexes.
+   * @returns the number removed. Fewer than `rowsMax` means that no work is left for now.
+   */
+  prune(options: PruneOptions): Promise<number>;
+}
+
+interface AccountOperations {
   sealedAccountByUid(uid: Hex, requester: Requester): Promise<SealedAccountRecord | undefined>;
   sealedAccountByEmail(normalizedEmail: string, requester: Requester): Promise<SealedAccountRecord | undefined>;
   /** Reads the account with global consistency. Call it before rejecting a password. */
@@ -116,8 +143,9 @@ export interface AccountStore extends AccountReader, MailStore {
   replicateAccount(normalizedEmail: string): Promise<readonly string[]>;
 
   /**
-   * Creates an account with a unique email. Atomically deletes the unverified account `replacesUid` and its tokens; if
-   * that races with its verification, exactly one succeeds. If sign-ups race with the same email and `replacesUid`
+   * Creates an account with a unique email. Atomically deletes the unverified account `replacesUid` and its tokens. If
+   * that account is verified meanwhile, only one of the two calls succeeds.
+   * If sign-ups race with the same email and `replacesUid`
    * (undefined for none), at most one gets `created`.
    */
   createAccount(
@@ -127,8 +155,8 @@ export interface AccountStore extends AccountReader, MailStore {
   /**
    * Atomically writes all password fields, if the account still has `seenGeneration`. If callers race with the same
    * generation, exactly one gets `set`. This revokes the tokens, sessions and devices of the older generation.
-   * @param options `security` replaces the security record in the same write, and must keep its second factor. Its
-   * `seen` is the record that the caller read.
+   * @param options `security` replaces the security record in the same write, with one that has the same second
+   * factor. `security.seen` is the record that the caller read.
    * @returns `generation-moved`, without writing anything, if either the generation or that record has changed.
    */
   setPassword(
@@ -143,9 +171,8 @@ export interface AccountStore extends AccountReader, MailStore {
   /**
    * Replaces the security record, if it still equals `seen`, the one that the caller read. If callers race with the
    * same `seen`, even in different regions, at most one gets `set`. A deleted account gives `conflict` too.
-   * @param options `secondFactorAt` is when the record's second factor was turned on. A region that lags behind may
-   * still accept the password alone after that time. Cassandra invalidates the sessions from such sign-ins:
-   * `sessionWithAccount` returns them without an account.
+   * @param options `secondFactorAt` is when the second factor was turned on. On Cassandra, it invalidates each later
+   * sign-in with the password alone, which a region that lags behind may still accept.
    */
   setSecurity(
     account: AccountKey,
@@ -167,12 +194,13 @@ export interface AccountStore extends AccountReader, MailStore {
   rememberSpelling(account: AccountKey, verifiedWith: { generation: number; spelling: string }): Promise<void>;
   /**
    * Marks the email address as verified, which is never undone. `events` are emitted only if the account was not
-   * verified before. `unlock` also unlocks the account.
+   * verified before. `unlock` also does what `unlockAccount` does.
    */
   markVerified(
     account: AccountKey,
     options: { unlock: boolean; events: readonly AccountEvent[] },
   ): Promise<'verified' | 'already-verified' | 'unknown-account'>;
+  /** Blocks sign-ins until the user enters the emailed unlock code. This is not the operator's lock. */
   lockAccount(
     account: AccountKey,
     options: { lockedAt: number; sealedUnlockCode: string },
@@ -196,7 +224,9 @@ export interface AccountStore extends AccountReader, MailStore {
     account: AccountKey,
     options: { deadAt: number; onlyUnverified: boolean; events: readonly AccountEvent[] },
   ): Promise<'deleted' | 'verified-account' | 'unknown-account'>;
+}
 
+interface SessionOperations {
   /** Takes the account's `normalizedEmail`, because a store may need it to find the account. */
   createSession(
     session: SessionRecord,
@@ -211,7 +241,9 @@ export interface AccountStore extends AccountReader, MailStore {
   ): Promise<void>;
   /** Revokes a session, and deletes its device and the device's messages. Idempotent. */
   killSession(storedId: Hex, options: { deadAt: number }): Promise<void>;
+}
 
+interface OneTimeTokenOperations {
   /** Stores a token. For kinds that allow one token per account, this revokes the previous token. */
   createOneTimeToken(token: OneTimeTokenRecord, options: { normalizedEmail: string }): Promise<void>;
   /**
@@ -226,7 +258,9 @@ export interface AccountStore extends AccountReader, MailStore {
    * count one each. The token stays valid at 0. Returns undefined if the token is invalid.
    */
   spendTry(storedId: Hex): Promise<{ triesLeft: number } | undefined>;
+}
 
+interface DeviceOperations {
   /** If registrations race on one session, exactly one gets `registered`, or none if the session was revoked. */
   registerDevice(
     device: DeviceRecord,
@@ -251,35 +285,28 @@ export interface AccountStore extends AccountReader, MailStore {
   killDevice(device: { uid: Hex; id: Hex }, options: { deadAt: number }): Promise<'destroyed' | 'unknown-device'>;
 
   /**
-   * Queues a message for a device. @returns its index, or undefined if {@link isQueueFull}. Concurrent senders may each
+   * Queues a message for a device. @returns its index, or undefined if the queue is full. Concurrent senders may each
    * exceed the limit by one.
    */
   addDeviceCommand(command: Omit<DeviceCommandRecord, 'index' | 'givenAt'>): Promise<number | undefined>;
   /**
    * Records the progress of a device's queue. Idempotent.
-   * @param indexes `given` are the messages that were delivered to the device at `givenAt`; they are marked so. `seen`
-   * are those that the device has acknowledged; they are deleted.
+   * @param indexes the messages in `given` are marked as delivered at `givenAt`. Those in `seen` are deleted, because
+   * the device has acknowledged them.
    */
   acknowledgeDeviceCommands(
     device: Pick<DeviceRecord, 'uid' | 'id'>,
     indexes: { readonly given: readonly number[]; readonly seen: readonly number[]; readonly givenAt: number },
   ): Promise<void>;
+}
 
+interface FeedOperations {
   /**
-   * Atomically updates a rate limit counter, and returns the last result of `change`, which is called again on
-   * conflict. If a response is lost, the update may be applied twice, so a counter can be too high but never too low.
-   */
-  changeLimit(
-    key: string,
-    options: { now: number; change: (record: LimitRecord | undefined) => LimitRecord | undefined },
-  ): Promise<LimitRecord | undefined>;
-
-  /**
-   * Acquires or renews a consumer's lease on this region's feed, and saves its checkpoint. If callers race, one gets
+   * Acquires or renews a consumer's lease on this region's feed, and saves its cursor. If callers race, one gets
    * the lease until `heldUntil`, and the others get undefined.
    * @param reader the consumer's name.
-   * @param lease its `cursor` is the last processed event; undefined keeps the stored checkpoint.
-   * @returns the cursor after which to continue.
+   * @param lease its `cursor` is the last processed event; undefined keeps the stored one.
+   * @returns the cursor after which to continue. That field is undefined for a new consumer.
    */
   takeFeed(
     reader: string,
@@ -291,13 +318,6 @@ export interface AccountStore extends AccountReader, MailStore {
    * retained event.
    */
   eventsAfter(cursor: string | undefined, limit: number): Promise<readonly StoredAccountEvent[]>;
-
-  /**
-   * Removes one batch of expired rows and expired unverified accounts. A store with TTLs uses this call to repair its
-   * indexes.
-   * @returns the number removed. Fewer than `rowsMax` means that no work is left for now.
-   */
-  prune(options: PruneOptions): Promise<number>;
 }
 
 export interface PruneOptions {
@@ -309,45 +329,4 @@ export interface PruneOptions {
   readonly eventsRetentionMs: number;
   /** Maximum rows removed per call, so that pruning never blocks writes for long. */
   readonly rowsMax: number;
-}
-
-// Limits per account and per device, which are the same in every store.
-
-export { DEVICES_MAX };
-
-/**
- * Maximum credentials (sessions and refresh tokens) that an account keeps: one per device, plus 100. Beyond that, the
- * least recently used is evicted.
- */
-export const CREDENTIALS_MAX = DEVICES_MAX + 100;
-
-/**
- * Maximum credentials that `sessionsOf` lists. It exceeds {@link CREDENTIALS_MAX}, because concurrent sign-ins can
- * overshoot that limit until the next sign-in evicts the excess.
- */
-export const SESSIONS_MAX = 1000;
-
-/** Maximum queued messages per device. */
-export const DEVICE_COMMANDS_MAX = 100;
-/** Maximum total characters in a device's queue, which is read in one request. */
-export const DEVICE_QUEUE_CHARACTERS_MAX = 1_600_000;
-
-/** Maximum queued messages per account. */
-const ACCOUNT_COMMANDS_MAX = 1000;
-/** Maximum queued characters per account: five full device queues. */
-const ACCOUNT_QUEUE_CHARACTERS_MAX = 8_000_000;
-
-interface QueueSize {
-  readonly count: number;
-  readonly characters: number;
-}
-
-/** Whether a new message must be rejected, given the queue sizes of its device and account. */
-export function isQueueFull({ device, account }: Record<'device' | 'account', QueueSize>): boolean {
-  return (
-    device.count >= DEVICE_COMMANDS_MAX ||
-    device.characters >= DEVICE_QUEUE_CHARACTERS_MAX ||
-    account.count >= ACCOUNT_COMMANDS_MAX ||
-    account.characters >= ACCOUNT_QUEUE_CHARACTERS_MAX
-  );
 }

@@ -1,6 +1,9 @@
 /**
  * The record types of the store. Times are epoch ms; ids and encrypted keys are hex. In field names, "sealed" means
  * encrypted, and "dead" means revoked or used.
+ *
+ * A client derives two values from each token: an id, which it sends, and a Hawk key, with which it signs requests. The
+ * store holds only a hash of the id (`storedId`), and the key encrypted under the id (`sealedHawkKey`).
  */
 
 import type { Hex } from '../domain/accounts/hex.ts';
@@ -39,6 +42,7 @@ export interface AccountRecord {
   readonly verifierVersion: VerifierVersion;
   /** 32 bytes, or {@link FORCED_RESET_SALT}. */
   readonly authSalt: Hex;
+  /** Set while the account waits for its emailed unlock code. An operator's lock is in `sealedSecurity` instead. */
   readonly lockedAt: number | null;
   /** The Accept-Language header of the sign-up request. */
   readonly locale: string | null;
@@ -60,16 +64,14 @@ export interface SealedAccountRecord extends AccountRecord, SpelledAccount {
   readonly sealedEmailCode: string;
   /** The encrypted 16-byte unlock code, while the account is locked. */
   readonly sealedUnlockCode: string | null;
-  /** The second factor, recovery key and operator lock, if any was ever set (see `app/domain/accounts/security.ts`). */
+  /** The second factor, recovery key and operator's lock, if any was ever set (see `app/domain/accounts/security.ts`). */
   readonly sealedSecurity?: string | undefined;
 }
 
 /** A long-lived credential: a session of the account's owner, or an OAuth client's refresh token. */
 export interface SessionRecord {
-  /** SHA-256 of the token's id. */
   readonly storedId: Hex;
   readonly uid: Hex;
-  /** Can be decrypted only with the token's id. */
   readonly sealedHawkKey: Hex;
   readonly generation: number;
   readonly createdAt: number;
@@ -84,24 +86,21 @@ export interface SessionRecord {
   /** The scopes of the refresh token; null for a session. */
   readonly scope: string | null;
   /**
-   * The signed-in browsers and apps through which access was passed on, as space-separated ids: first the one that
-   * signed in with the password, last the one that holds this credential. Set only if the credential was issued from
-   * another credential instead of a password.
+   * The chain of clients that passed on access to this credential, so that one can be revoked with all that it issued.
+   * Undefined after a sign-in with the password. `app/domain/oauth/holders.ts` reads and writes the format.
    */
   readonly lineage?: string | undefined;
   /**
-   * The request that created the credential, where later requests depend on that:
-   * - An OAuth code exchange: the code's stored id, so that a replay of the code can revoke the credential.
-   * - A password reset or change: the stored id of the reset token, or of the recent session, that set the password.
-   *   If that token has just passed the second factor, this session need not pass it again.
-   * - A password change on a phone, whose device record this session took over: the text `password-change` instead.
-   * - A sign-in for a short-lived session, such as for pairing: its `ShortLivedReason`.
+   * How the credential was obtained, if a later request needs to know. One of:
+   * - the stored id of the OAuth code that was exchanged for it;
+   * - the stored id of the token that authorized the new password, if it came with one;
+   * - `password-change`, if it replaced a phone's session during a password change;
+   * - the purpose of a short-lived session, such as `phone_pairing`.
    */
   readonly origin?: string | undefined;
   /**
-   * The time of the sign-in that this credential descends from, if that sign-in passed no second factor. If the account
-   * already had one by then, the sign-in reached a region that lagged behind, and the credential is invalid. SQL stores
-   * do not keep this field, because their dbwriters never read a stale account.
+   * When the user signed in, if they did so without a second factor. Cassandra uses it to reject a sign-in that a
+   * lagging region accepted after the second factor was turned on. SQL stores do not keep it.
    */
   readonly passwordOnlyAt?: number | undefined;
   /** When the session was revoked. The row is retained, so that a late write cannot restore the session. */
@@ -137,11 +136,11 @@ export interface OneTimeTokenRecord {
   readonly generation: number;
   readonly createdAt: number;
   /**
-   * Depends on the kind. Two parts are joined by a dot.
-   * - keyFetchToken: the encrypted key bundle, in hex. If the token works only while a certain session is valid, that
-   *   session's stored id follows.
-   * - pendingSession: the service to notify of the login, if any, or a `ShortLivedReason`.
-   * - passwordForgotToken: the token and its emailed code, encrypted together; then the email as typed, in hex.
+   * Depends on the kind:
+   * - keyFetchToken: the encrypted keys in hex, optionally followed by a dot and the stored id of a session. The token
+   *   then works only while that session is valid.
+   * - pendingSession: the service to notify of the login, if any, or the purpose of a short-lived session.
+   * - passwordForgotToken: the token and its code, encrypted together, then a dot and the email as typed, in hex.
    * - accountResetToken: the email as typed, if known.
    * - authorizationCode: the grant, as JSON.
    * - passwordChangeToken: null.
@@ -201,15 +200,14 @@ export interface TokenWithAccount<Token> {
 }
 
 /**
- * An event about an account, for attached services: other systems, such as the token server, that keep data about it.
- * They do not receive `security` events. Those carry the new `sealedSecurity` in `details.sealed` to the journal, the
- * log from which account changes are reapplied after a restore from backup.
+ * An entry in the feed, a region's log of account events. Other systems, such as the token server, read the feed to
+ * keep their data about accounts current. Events of the kind `security` are only used to recover from a restore.
  */
 export interface AccountEvent {
   readonly kind: 'verified' | 'login' | 'reset' | 'passwordChange' | 'delete' | 'security';
   readonly uid: Hex;
   readonly at: number;
-  /** The rest of the event as attached services receive it: `email`, `locale`, `service`, `deviceCount`, `userAgent`, `generation`. */
+  /** Any of `email`, `locale`, `service`, `deviceCount`, `userAgent` and `generation`; or `sealed` for `security`. */
   readonly details: Readonly<Record<string, string | number | null>>;
 }
 

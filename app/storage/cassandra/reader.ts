@@ -5,7 +5,8 @@
 
 import { createWorkQueue, QueueFull } from '../../platform/work-queue.ts';
 import type { StoreUnavailable } from '../errors.ts';
-import { type AccountKey, type AccountReader, DEVICES_MAX, type Requester, SESSIONS_MAX } from '../ports.ts';
+import { type AccountKey, type AccountReader, type Requester } from '../ports.ts';
+import { DEVICES_MAX, SESSIONS_MAX } from '../account-limits.ts';
 import {
   type DeviceRecord,
   type DeviceWithSession,

@@ -9,7 +9,7 @@
  * - A rejected LWT returns the columns in its condition, so each condition names all that a retry needs.
  */
 
-import { DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../ports.ts';
+import { DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../account-limits.ts';
 import { ACCOUNT_STATEMENTS } from './account-statements.ts';
 import { DEVICE, DEVICE_COMMAND, DEVICE_KEY, EVENT, LIMIT, MAIL, SESSION, TOKEN } from './columns.ts';
 import { allNullCondition, insertClause, namesOf, selectList, setClause, unchangedCondition } from './mapping.ts';

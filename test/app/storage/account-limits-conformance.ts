@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { CREDENTIALS_MAX, SESSIONS_MAX } from '../../../app/storage/ports.ts';
+import { CREDENTIALS_MAX, SESSIONS_MAX } from '../../../app/storage/account-limits.ts';
 import type { SessionRecord } from '../../../app/storage/records.ts';
 import { type AccountsService, startAccountsService } from '../../support/accounts-service.ts';
 import { bearer } from '../../support/bearer-fetch.ts';

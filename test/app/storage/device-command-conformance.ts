@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../app/storage/commands/session-commands.ts';
-import { DEVICE_COMMANDS_MAX, DEVICE_QUEUE_CHARACTERS_MAX } from '../../../app/storage/ports.ts';
+import { DEVICE_COMMANDS_MAX, DEVICE_QUEUE_CHARACTERS_MAX } from '../../../app/storage/account-limits.ts';
 import { CONTEXT, proofOf, type StoreFixture, stretched } from '../../support/store-fixture.ts';
 import { CREATED_AT, emailOf, freshRecords, hexOf } from './records.ts';
 import { racing } from './store-conformance.ts';

@@ -3,7 +3,8 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
-import { type AccountStore, DEVICES_MAX, SESSIONS_MAX } from '../../../app/storage/ports.ts';
+import { type AccountStore } from '../../../app/storage/ports.ts';
+import { DEVICES_MAX, SESSIONS_MAX } from '../../../app/storage/account-limits.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
 import {
   accountOf,

@@ -5,7 +5,7 @@ import { DEVICE_COMMAND_LIFETIME_MS } from '../../../domain/accounts/lifetimes.t
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { userKeyed } from '../../../platform/user-keyed.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../storage/commands/session-commands.ts';
-import { DEVICE_COMMANDS_MAX } from '../../../storage/ports.ts';
+import { DEVICE_COMMANDS_MAX } from '../../../storage/account-limits.ts';
 import { liveDevices } from '../device-notices.ts';
 import { defineRoute, emptyResponse, invalidParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';

@@ -3,7 +3,8 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import { markSessionDead } from '../../../../app/storage/cassandra/session-operations.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
-import { type AccountStore, SESSIONS_MAX } from '../../../../app/storage/ports.ts';
+import { type AccountStore } from '../../../../app/storage/ports.ts';
+import { SESSIONS_MAX } from '../../../../app/storage/account-limits.ts';
 import type { SessionRecord } from '../../../../app/storage/records.ts';
 import { accountOf, CREATED_AT, deviceOf, sessionOf } from '../records.ts';
 import { simulatedCassandra } from './simulated-cassandra.ts';
