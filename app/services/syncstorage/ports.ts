@@ -230,7 +230,7 @@ export interface AdminOperations {
   lastUploadOf(uid: number): Promise<number>;
   /** Also erases the password history. */
   deleteData(uid: number): Promise<void>;
-  /** Deletes what `PasswordHistoryOperations.setEnabled` has stored for an account that is now deleted. */
+  /** Deletes what the password history still stores about an account that is now deleted, such as its off switch. */
   forgetAccount?(owner: string): Promise<void>;
   ownerOf(uid: number): Promise<string | null>;
   /** Lists the owner's uids that have data, at most `OWNED_UIDS_MAX`. */

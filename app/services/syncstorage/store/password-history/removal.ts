@@ -19,9 +19,9 @@ export interface HistoryRemoval {
    * A new key normally comes with a new uid, but a stolen device can keep the old uid after a password reset.
    */
   eraseIfKeyChanged(caller: Caller): void;
-  /** Erases the histories of all the owner's uids in the same way, and saves the owner's off switch. */
+  /** Erases the histories of all the owner's uids, keeps their key ids, and saves the owner's off switch. */
   eraseAccount(owner: string, isEnabled: boolean): void;
-  /** Deletes the owner's off switch. */
+  /** Deletes the owner's off switch, and any key id of the owner's uids. */
   forgetAccount(owner: string): void;
   /** Evicts the user's oldest versions until the limits are met. */
   trim(uid: number): Steps;
@@ -77,6 +77,9 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
   const selectKeyId = database.prepare('SELECT keyId FROM passwordHistoryKeyIds WHERE uid = ?');
   const saveKeyId = database.prepare('INSERT OR REPLACE INTO passwordHistoryKeyIds VALUES (?, ?)');
   const deleteKeyId = database.prepare('DELETE FROM passwordHistoryKeyIds WHERE uid = ?');
+  const deleteOwnedKeyIds = database.prepare(
+    'DELETE FROM passwordHistoryKeyIds WHERE uid IN (SELECT uid FROM owners WHERE owner = ?)',
+  );
   const deleteAccount = database.prepare('DELETE FROM passwordHistoryAccounts WHERE owner = ?');
 
   const historyOf = (uid: number) => findHistory.get(uid) as HistoryRow | undefined;
@@ -131,7 +134,11 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
         for (const { number } of selectOwned.all(owner)) detach(Number(number));
         saveAccount.run(owner, Number(isEnabled), now());
       }),
-    forgetAccount: (owner) => void deleteAccount.run(owner),
+    forgetAccount: (owner) =>
+      inTransaction(database, () => {
+        deleteAccount.run(owner);
+        deleteOwnedKeyIds.run(owner);
+      }),
     *trim(uid) {
       for (;;) {
         const rows = selectExcess(historyOf(uid));

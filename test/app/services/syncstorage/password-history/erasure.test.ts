@@ -97,6 +97,7 @@ test.each([
   ['a purge', purge],
   ['a deletion of the Sync data', () => service.admin.deleteData(7)],
   ["the uid's revocation", () => service.admin.revokeUploads(7)],
+  ["the account's deletion", () => service.admin.forgetAccount?.('ana')],
 ])("%s forgets the id of the user's key", async (_name, remove) => {
   await historyUser(service, 7, 'ana', '1-a').list();
   await historyUser(service, 8, 'ben', '1-b').list();
