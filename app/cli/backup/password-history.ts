@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { inTransaction } from '../../services/syncstorage/store/database.ts';
-import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-history/schema.ts';
+import { ERASE_ALL_HISTORIES, PASSWORD_HISTORY_TABLES } from '../../services/syncstorage/store/password-history/schema.ts';
 import { copyDatabase, hasLog, readColumn } from './inspecting.ts';
 
 /**
@@ -18,7 +18,9 @@ export async function readOffSwitches(file: string, scratch: string): Promise<re
   if (!hasLog(file)) return withoutLog;
   try {
     await copyDatabase(file, scratch);
-    return [...new Set([...withoutLog, ...readColumn(scratch, query)])];
+    const turnedOn = new Set(readColumn(scratch, 'SELECT owner FROM passwordHistoryAccounts WHERE isEnabled'));
+    const turnedOff = new Set([...withoutLog, ...readColumn(scratch, query)]);
+    return [...turnedOff].filter((owner) => !turnedOn.has(owner));
   } catch {
     // A database that cannot be copied must not prevent its replacement.
     return withoutLog;
@@ -29,11 +31,14 @@ export async function readOffSwitches(file: string, scratch: string): Promise<re
 
 /**
  * Erases all versions in the copy, because users may have erased them since, and applies the present off switches.
- * @returns false if the copy has no history, and so is unchanged
+ * @returns whether the copy had a history
  */
 export function erasePasswordHistory(copy: string, ownersWithoutHistory: readonly string[]): boolean {
-  if (readColumn(copy, 'SELECT days FROM passwordHistorySettings').length === 0) return false;
+  const hasHistory = readColumn(copy, 'SELECT days FROM passwordHistorySettings').length > 0;
+  if (!hasHistory && ownersWithoutHistory.length === 0) return false;
   using database = new DatabaseSync(copy);
+  // A copy from an older release lacks the tables.
+  database.exec(PASSWORD_HISTORY_TABLES);
   const turnOff = database.prepare(
     'INSERT INTO passwordHistoryAccounts (owner, isEnabled, erasedAt) VALUES (?, 0, 0) ON CONFLICT DO UPDATE SET isEnabled = 0',
   );
@@ -41,5 +46,5 @@ export function erasePasswordHistory(copy: string, ownersWithoutHistory: readonl
     database.exec(ERASE_ALL_HISTORIES);
     for (const owner of ownersWithoutHistory) turnOff.run(owner);
   });
-  return true;
+  return hasHistory;
 }

@@ -1,10 +1,10 @@
-/** Tests how a restore reads the off switches of the password history from the present records database. */
+/** Tests how a restore carries over the off switches of the password history from the present database. */
 
 import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
-import { readOffSwitches } from '../../../../app/cli/backup/password-history.ts';
+import { erasePasswordHistory, readOffSwitches } from '../../../../app/cli/backup/password-history.ts';
 import { PASSWORD_HISTORY_TABLES } from '../../../../app/services/syncstorage/store/password-history/schema.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
@@ -23,24 +23,32 @@ beforeEach(() => {
   folder = tempDir();
   present = join(folder, 'present');
   const statements = `${PASSWORD_HISTORY_TABLES};
-    INSERT INTO passwordHistoryAccounts VALUES ('ana', 0, 0), ('eva', 1, 0); PRAGMA wal_checkpoint(TRUNCATE);
+    INSERT INTO passwordHistoryAccounts VALUES ('ana', 0, 0), ('eva', 0, 0); PRAGMA wal_checkpoint(TRUNCATE);
+    UPDATE passwordHistoryAccounts SET isEnabled = 1 WHERE owner = 'eva';
     INSERT INTO passwordHistoryAccounts VALUES ('ben', 0, 0)`;
   crashAfter(statements, ['', '-wal']);
 });
 
 const read = () => readOffSwitches(present, join(folder, 'scratch'));
 
-test('finds a switch from just before a crash, and leaves no temporary file', async () => {
+test('finds the switches from just before a crash, and leaves no temporary file', async () => {
   expect(await read()).toEqual(['ana', 'ben']);
   expect(readdirSync(folder).sort()).toEqual(['present', 'present-wal']);
 });
 
 test("another database's log does not hide the switches in the file", async () => {
   crashAfter('CREATE TABLE other (id INTEGER)', ['-wal']);
-  expect(await read()).toEqual(['ana']);
+  expect(await read()).toEqual(['ana', 'eva']);
 });
 
 test('a damaged database has no switches', async () => {
   writeFileSync(present, 'not a database'.repeat(1000));
   expect(await read()).toEqual([]);
+});
+
+test('a copy from before the history gets the switches too', async () => {
+  const copy = join(folder, 'copy');
+  new DatabaseSync(copy).close();
+  expect(erasePasswordHistory(copy, ['ana'])).toBe(false);
+  expect(await readOffSwitches(copy, join(folder, 'scratch'))).toEqual(['ana']);
 });
