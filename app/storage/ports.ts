@@ -46,8 +46,9 @@ export interface AccountKey {
 }
 
 /**
- * Every method may throw StoreUnavailable. A record that is found comes from the local region, and may be stale. A
- * result of `undefined` is confirmed. So is an account whose local row has an older generation than its token.
+ * Reads go to the local region, so a record may be stale. In two cases the store reads again from all regions: before
+ * it reports a record as missing, and if a token has a newer generation than the local copy of its account.
+ * Every method may throw StoreUnavailable.
  */
 export interface AccountReader extends MailReader {
   /**
@@ -123,30 +124,31 @@ export interface AccountStore
   ): Promise<LimitRecord | undefined>;
 
   /**
-   * Removes one batch of expired rows and expired unverified accounts. A store with TTLs uses this call to repair its
-   * indexes.
+   * Removes one batch of expired rows and expired unverified accounts. Cassandra's rows expire by themselves, so it
+   * uses this call to repair its index tables.
    * @returns the number removed. Fewer than `rowsMax` means that no work is left for now.
    */
   prune(options: PruneOptions): Promise<number>;
 }
 
 interface AccountOperations {
+  /** Like `accountByUid`, but includes the encrypted fields. The same goes for `sealedAccountByEmail`. */
   sealedAccountByUid(uid: Hex, requester: Requester): Promise<SealedAccountRecord | undefined>;
   sealedAccountByEmail(normalizedEmail: string, requester: Requester): Promise<SealedAccountRecord | undefined>;
-  /** Reads the account with global consistency. Call it before rejecting a password. */
+  /** Reads the latest account, whichever region wrote it. Call it before rejecting a password. */
   confirmedAccount(account: AccountKey, requester: Requester): Promise<SealedAccountRecord | undefined>;
   /**
    * Waits until an account's committed changes are visible to the dbwriters of all regions, except a region that an
    * operator has fenced (declared lost). The account need not exist. Idempotent.
-   * @returns the regions that did not confirm this in time.
+   * @returns the regions that did not respond in time.
    */
   replicateAccount(normalizedEmail: string): Promise<readonly string[]>;
 
   /**
    * Creates an account with a unique email. Atomically deletes the unverified account `replacesUid` and its tokens. If
-   * that account is verified meanwhile, only one of the two calls succeeds.
-   * If sign-ups race with the same email and `replacesUid`
-   * (undefined for none), at most one gets `created`.
+   * this races with `markVerified` for that account, only one of them succeeds.
+   *
+   * If sign-ups race with the same email and `replacesUid` (undefined for none), at most one gets `created`.
    */
   createAccount(
     account: SealedAccountRecord,
@@ -171,8 +173,8 @@ interface AccountOperations {
   /**
    * Replaces the security record, if it still equals `seen`, the one that the caller read. If callers race with the
    * same `seen`, even in different regions, at most one gets `set`. A deleted account gives `conflict` too.
-   * @param options `secondFactorAt` is when the second factor was turned on. On Cassandra, it invalidates each later
-   * sign-in with the password alone, which a region that lags behind may still accept.
+   * @param options `secondFactorAt` is when the second factor was turned on. A lagging Cassandra region may not ask for
+   * it yet, so sessions that are created without it after that time are invalid.
    */
   setSecurity(
     account: AccountKey,
@@ -209,10 +211,10 @@ interface AccountOperations {
   /**
    * Lists up to `limit` normalized emails that follow `after` in the store's own order. It reads only this region, and
    * may include deleted accounts. Paging returns each account once, unless it is created or deleted meanwhile.
-   * @param containing unless empty, selects the keys that contain any of these texts. That may scan all accounts, so it
+   * @param containing unless empty, selects the emails that contain any of these texts. That may scan all accounts, so it
    * suits only a single-host deployment.
    */
-  accountKeysAfter(
+  emailsAfter(
     after: string | undefined,
     limit: number,
     containing?: readonly string[],
@@ -304,12 +306,12 @@ interface FeedOperations {
   /**
    * Acquires or renews a consumer's lease on this region's feed, and saves its cursor. If callers race, one gets
    * the lease until `heldUntil`, and the others get undefined.
-   * @param reader the consumer's name.
-   * @param lease its `cursor` is the last processed event; undefined keeps the stored one.
+   * @param consumer the name of the job that reads the feed.
+   * @param lease `holder` is the process that runs it. `cursor` is the last processed event; undefined keeps the stored one.
    * @returns the cursor after which to continue. That field is undefined for a new consumer.
    */
   takeFeed(
-    reader: string,
+    consumer: string,
     lease: { holder: string; now: number; heldUntil: number; cursor: string | undefined },
   ): Promise<{ readonly cursor: string | undefined } | undefined>;
 

@@ -70,7 +70,7 @@ export function createCassandraStore({
     ...createLimitOperations(context),
     ...createMailOperations(context),
     ...createFeedLease(context),
-    accountKeysAfter: (after, limit, containing = []) => findAccountKeys(context, { after, limit, containing }),
+    emailsAfter: (after, limit, containing = []) => findAccountKeys(context, { after, limit, containing }),
     eventsAfter: (cursor, limit) => feed.after(cursor, limit),
     skipLostUids: (backupAt) =>
       raiseUidCounters(context, (lastUid) => uidAfterRestore(lastUid, { backupAt, now: context.now() })),

@@ -35,7 +35,7 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     ...createUserOperations(context),
     ...createNodeOperations(context),
     ...createLeftDataOperations(connection),
-    accountKeysAfter: (after, limit, containing = []) =>
+    emailsAfter: (after, limit, containing = []) =>
       withStoreErrors(async () => {
         const keys = connection.database.selectFrom('accounts').select('normalizedEmail').orderBy('normalizedEmail');
         const rows = await keys

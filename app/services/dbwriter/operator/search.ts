@@ -17,10 +17,10 @@ interface KeySearch {
 
 /** Lists up to `limit` keys, in the store's order, that contain the text with their domain in either form. */
 export async function searchAccountKeys(
-  store: Pick<AccountStore, 'accountKeysAfter'>,
+  store: Pick<AccountStore, 'emailsAfter'>,
   { after, limit, search }: KeySearch,
 ): Promise<readonly string[]> {
-  if (search === '') return store.accountKeysAfter(after, limit);
+  if (search === '') return store.emailsAfter(after, limit);
   // IDNA maps compatibility characters, such as full-width letters, in a domain.
   const spellings = [search, search.normalize('NFKC'), ...(search.includes('@') ? [normalizeEmail(search)] : [])];
   const texts = [...new Set(spellings.map(foldCase))];
@@ -29,7 +29,7 @@ export async function searchAccountKeys(
   const matches = (key: string) => formsOf(key).some((form) => texts.some((text) => form.includes(text)));
   const found: string[] = [];
   for (let cursor = after; found.length < limit; ) {
-    const candidates = await store.accountKeysAfter(cursor, CANDIDATES_PER_READ, containing);
+    const candidates = await store.emailsAfter(cursor, CANDIDATES_PER_READ, containing);
     found.push(...candidates.filter(matches));
     if (candidates.length < CANDIDATES_PER_READ) break;
     cursor = candidates.at(-1);
