@@ -10,21 +10,25 @@ import { serviceImagesOf } from './record.ts';
 import type { Sources } from './sources.ts';
 
 /**
- * Adds a refusal to the comparison for each such change.
- * @param sources the release that is about to be deployed
+ * @param comparison the changes from the deployed templates to the new ones
+ * @param newRelease the release that is about to be deployed
+ * @returns the comparison, with a refusal if two storage nodes could meet an old or new release that supports only one
  */
-export function withTwoNodeRefusals(comparison: Comparison, state: AccountState, sources: Sources): Comparison {
-  const twoNodeImages = listTwoNodeImages(state, sources);
-  const isDeployedCodeReady = supportsTwoNodes(state.deployed, (image) => twoNodeImages.includes(image));
-  const isNewCodeReady = sources.supportsTwoNodes === true;
-  // The guard asks once per AMI, but the compared templates hide the AMI names, so all AMIs get the same reply.
-  return withReleaseRefusals(comparison, { before: () => isDeployedCodeReady, after: () => isNewCodeReady });
+export function withTwoNodeRefusals(comparison: Comparison, state: AccountState, newRelease: Sources): Comparison {
+  const supportingAmis = listSupportingAmis(state, newRelease);
+  const isSupportedBefore = supportsTwoNodes(state.deployed, (ami) => supportingAmis.includes(ami));
+  const isSupportedAfter = newRelease.supportsTwoNodes === true;
+  // Each callback says whether a given AMI supports two nodes. They ignore their argument, because the comparison has
+  // replaced all AMI names with a placeholder.
+  return withReleaseRefusals(comparison, { before: () => isSupportedBefore, after: () => isSupportedAfter });
 }
 
-/** Lists the AMIs of the releases that are known to support two storage nodes. */
-function listTwoNodeImages({ record }: AccountState, sources: Sources): readonly string[] {
+/** Lists the AMIs that are known to support two storage nodes. */
+function listSupportingAmis({ record }: AccountState, newRelease: Sources): readonly string[] {
   const { current, previous, rollout } = record.value;
-  // After an unfinished deploy, instances may run the release that it replaced (`rollout.from`), or the new one.
-  const releases = [current, previous, rollout?.from, sources];
-  return releases.flatMap((release) => (release?.supportsTwoNodes ? serviceImagesOf(release.stacks) : []));
+  // Instances may run the release of either of the last two finished deploys. After an unfinished deploy, they may
+  // also run the release that it started from, or the new one.
+  const candidates = [current, previous, rollout?.from, newRelease].filter((release) => release !== undefined);
+  const supporting = candidates.filter((release) => release.supportsTwoNodes);
+  return supporting.flatMap((release) => serviceImagesOf(release.stacks));
 }

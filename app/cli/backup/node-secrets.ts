@@ -1,6 +1,9 @@
 /**
- * Chooses the secrets that the token server shares with storage nodes after a restore: the data folder's, the backup's,
- * or new ones. The staged file, which starts as the backup's, is installed unless this module unstages it.
+ * Chooses the NODE_SECRETS_FILE that a data folder has after a restore: its own, the backup's, or a new one. The staged
+ * file, which starts as the backup's, is installed unless this module unstages it.
+ *
+ * The file (a `SigningSecret`) holds the secrets that the token server shares with storage nodes. If the server's
+ * accounts are at an external service, its `accountsHost` also names that service.
  */
 
 import { existsSync } from 'node:fs';
@@ -31,34 +34,34 @@ type NodeSecretsChoice =
   /** `urlsToRotate` are the storage nodes whose secrets the operator should replace. */
   | { readonly kind: 'restored'; readonly urlsToRotate: readonly string[] };
 
-/** @throws BackupRefused if the backup's accounts are external, and no file says where they are */
+/** @throws BackupRefused if the backup's accounts are external, and neither file names their service */
 export async function stageNodeSecrets(options: NodeSecretsOptions): Promise<NodeSecretsChoice> {
   const { staging, folder, isFolderNewer } = options;
   const inFolder = await readSecretFile(join(folder, NODE_SECRETS_FILE), signingSecretSchema);
   const inBackup = await readSecretFile(join(staging, NODE_SECRETS_FILE), signingSecretSchema);
   if (inBackup === undefined) return keepOrCreate(inFolder, options);
 
-  const canKeep = inFolder !== undefined && canReplaceBackupFile(inFolder, inBackup, options);
+  const mayKeep = inFolder !== undefined && mayKeepFolderFile(inFolder, inBackup, options);
   // A newer file stays, so that a restore does not undo rotations made after the backup.
-  if (canKeep && isFolderNewer) {
+  if (mayKeep && isFolderNewer) {
     unstage(staging, NODE_SECRETS_FILE);
     return { kind: 'kept' };
   }
-  if (canKeep && isReadOnly(folder, NODE_SECRETS_FILE)) {
+  if (mayKeep && isReadOnly(folder, NODE_SECRETS_FILE)) {
     unstage(staging, NODE_SECRETS_FILE);
     return { kind: 'kept-read-only' };
   }
-  // The backup's secrets may have leaked since. This marker makes the next start rotate that of the built-in node.
+  // The backup's file is installed, but its secrets may have been rotated because they leaked. This marker makes the
+  // server rotate the secret of its own (built-in) storage node when it next starts.
   await writeFile(join(staging, OLD_NODE_SECRETS_MARKER), '', { mode: 0o600 });
   return { kind: 'restored', urlsToRotate: listNodesToRotate(staging, inBackup) };
 }
 
-function canReplaceBackupFile(inFolder: SigningSecret, inBackup: SigningSecret, options: NodeSecretsOptions): boolean {
+function mayKeepFolderFile(inFolder: SigningSecret, inBackup: SigningSecret, options: NodeSecretsOptions): boolean {
   // `metricsKey` is generated with the file and never rotated, so it tells whether both are versions of one file.
   if (inFolder.metricsKey !== inBackup.metricsKey) return false;
-  if (options.keepsAccounts) return true;
-  // The backup's accounts are installed, so the file must name the service that they come from.
-  return inFolder.accountsHost === inBackup.accountsHost;
+  // The file must name the right accounts service, which it does already if the folder's accounts stay.
+  return options.keepsAccounts || inFolder.accountsHost === inBackup.accountsHost;
 }
 
 /** Handles a backup whose own file is missing or corrupt. */
@@ -77,7 +80,7 @@ async function keepOrCreate(inFolder: SigningSecret | undefined, options: NodeSe
   return { kind: 'created' };
 }
 
-/** Whether the data folder's file is for the kind of accounts, local or external, that it has after the restore. */
+/** Without the backup's `accountsHost` to compare, only the kind of its accounts, local or external, can be checked. */
 function matchesKindOfAccounts(inFolder: SigningSecret, options: NodeSecretsOptions): boolean {
   if (options.keepsAccounts) return true;
   const namesExternalService = inFolder.accountsHost !== undefined;
@@ -86,6 +89,7 @@ function matchesKindOfAccounts(inFolder: SigningSecret, options: NodeSecretsOpti
 
 /** Returns the URLs of all storage nodes, or none if there is only the built-in one, which needs no operator. */
 function listNodesToRotate(staging: string, { nodeSecrets }: SigningSecret): readonly string[] {
+  // With the other kinds, all nodes' secrets come from one list, and the file names no node.
   const nodeUrls = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
   // A records database means that one of the nodes is the built-in one.
   const builtInNodeCount = existsSync(join(staging, RECORDS_FILE)) ? 1 : 0;
