@@ -47,6 +47,7 @@ export async function stageNodeSecrets(options: NodeSecretsOptions): Promise<Nod
     unstage(staging, NODE_SECRETS_FILE);
     return { kind: 'kept' };
   }
+  // A read-only file, such as a mounted secret, cannot be replaced, so it stays even if it may be older.
   if (mayKeep && isReadOnly(folder, NODE_SECRETS_FILE)) {
     unstage(staging, NODE_SECRETS_FILE);
     return { kind: 'kept-read-only' };
@@ -83,15 +84,19 @@ async function keepOrCreate(inFolder: SigningSecret | undefined, options: NodeSe
 /** Without the backup's `accountsHost` to compare, only the kind of its accounts, local or external, can be checked. */
 function matchesKindOfAccounts(inFolder: SigningSecret, options: NodeSecretsOptions): boolean {
   if (options.keepsAccounts) return true;
-  const namesExternalService = inFolder.accountsHost !== undefined;
-  return options.hasLocalAccounts ? !namesExternalService : namesExternalService;
+  const folderHasLocalAccounts = inFolder.accountsHost === undefined;
+  const backupHasLocalAccounts = options.hasLocalAccounts;
+  return folderHasLocalAccounts === backupHasLocalAccounts;
 }
 
-/** Returns the URLs of all storage nodes, or none if there is only the built-in one, which needs no operator. */
+/**
+ * Returns the URLs of the storage nodes that the backup's file names, for a warning to the operator. The list is empty
+ * if the only node is the built-in one, because the server rotates that secret by itself.
+ */
 function listNodesToRotate(staging: string, { nodeSecrets }: SigningSecret): readonly string[] {
-  // With the other kinds, all nodes' secrets come from one list, and the file names no node.
+  // Only a file of the kind `listed` names its nodes.
   const nodeUrls = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
-  // A records database means that one of the nodes is the built-in one.
+  // The backup contains a database of Sync records only if its server had a built-in node.
   const builtInNodeCount = existsSync(join(staging, RECORDS_FILE)) ? 1 : 0;
   const hasExternalNodes = nodeUrls.length > builtInNodeCount;
   return hasExternalNodes ? nodeUrls : [];
