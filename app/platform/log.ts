@@ -64,7 +64,10 @@ function commonFields(): string {
   return `${stdTimeFunctions.isoTime()},"id":"${nextId()}"${requestIdField}`;
 }
 
-/** Throttles a log message. @returns a function that returns true on the first call, then at most once per `intervalMs` */
+/**
+ * Throttles a log message.
+ * @returns a function that returns true on the first call, then at most once per `intervalMs`
+ */
 export function createLogThrottle({ intervalMs, now }: { intervalMs: number; now: () => number }): () => boolean {
   let writtenAt = Number.NEGATIVE_INFINITY;
   return () => {

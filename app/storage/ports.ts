@@ -211,14 +211,10 @@ interface AccountOperations {
   /**
    * Lists up to `limit` normalized emails that follow `after` in the store's own order. It reads only this region, and
    * may include deleted accounts. Paging returns each account once, unless it is created or deleted meanwhile.
-   * @param containing unless empty, selects the emails that contain any of these texts. That may scan all accounts, so it
-   * suits only a single-host deployment.
+   * @param containing unless empty, selects the emails that contain any of these texts. That may scan all accounts, so
+   * it suits only a single-host deployment.
    */
-  emailsAfter(
-    after: string | undefined,
-    limit: number,
-    containing?: readonly string[],
-  ): Promise<readonly string[]>;
+  emailsAfter(after: string | undefined, limit: number, containing?: readonly string[]): Promise<readonly string[]>;
   /** Sets the locale of an account that has none. */
   backfillLocale(account: AccountKey, locale: string): Promise<void>;
   /** Erases the account's data and frees its email. With `onlyUnverified`, a verified account is left unchanged. */
@@ -307,7 +303,8 @@ interface FeedOperations {
    * Acquires or renews a consumer's lease on this region's feed, and saves its cursor. If callers race, one gets
    * the lease until `heldUntil`, and the others get undefined.
    * @param consumer the name of the job that reads the feed.
-   * @param lease `holder` is the process that runs it. `cursor` is the last processed event; undefined keeps the stored one.
+   * @param lease `holder` is the process that runs it. `cursor` is the last processed event; undefined keeps the
+   * stored one.
    * @returns the cursor after which to continue. That field is undefined for a new consumer.
    */
   takeFeed(

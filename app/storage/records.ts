@@ -64,7 +64,7 @@ export interface SealedAccountRecord extends AccountRecord, SpelledAccount {
   readonly sealedEmailCode: string;
   /** The encrypted 16-byte unlock code, while the account is locked. */
   readonly sealedUnlockCode: string | null;
-  /** The second factor, recovery key and operator's lock, if any was ever set (see `app/domain/accounts/security.ts`). */
+  /** The second factor, recovery key and operator's lock, if ever set (see `app/domain/accounts/security.ts`). */
   readonly sealedSecurity?: string | undefined;
 }
 

@@ -94,5 +94,9 @@ async function countUnhealthyRouters(
     isReported = true;
     return unhealthy;
   };
-  return poll({ clock, timeoutMs: waitMs, intervalMs: POLL_INTERVAL_MS }, countUnhealthy, (count) => count <= tolerated);
+  return poll(
+    { clock, timeoutMs: waitMs, intervalMs: POLL_INTERVAL_MS },
+    countUnhealthy,
+    (count) => count <= tolerated,
+  );
 }

@@ -1,4 +1,4 @@
-/** The two stacks of a storage node: its database, and the instances that serve it. Only `monitoring` depends on them. */
+/** The two stacks of a storage node: its database and its instances. Only `monitoring` depends on them. */
 
 import type { Construct } from 'constructs';
 import { isPrimary, otherSyncNode, type Sync } from '../../regions/derived.ts';

@@ -13,7 +13,11 @@ import { BackupRefused } from '../../box/archive/manifest.ts';
 import { RECORDS_FILE } from '../../box/data-folder/layout.ts';
 import { isReadOnly } from '../../box/data-folder/ownership.ts';
 import { OLD_NODE_SECRETS_MARKER, unstage } from '../../box/data-folder/replacing.ts';
-import { createSigningSecret, type SigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import {
+  createSigningSecret,
+  type SigningSecret,
+  signingSecretSchema,
+} from '../../domain/assignments/signing-secret.ts';
 import { NODE_SECRETS_FILE, readSecretFile, writeJson } from './secret-files.ts';
 
 export interface NodeSecretsOptions {
@@ -66,7 +70,10 @@ function mayKeepFolderFile(inFolder: SigningSecret, inBackup: SigningSecret, opt
 }
 
 /** Handles a backup whose own file is missing or corrupt. */
-async function keepOrCreate(inFolder: SigningSecret | undefined, options: NodeSecretsOptions): Promise<NodeSecretsChoice> {
+async function keepOrCreate(
+  inFolder: SigningSecret | undefined,
+  options: NodeSecretsOptions,
+): Promise<NodeSecretsChoice> {
   const { staging, folder, hasLocalAccounts } = options;
   if (inFolder !== undefined && matchesKindOfAccounts(inFolder, options)) {
     unstage(staging, NODE_SECRETS_FILE);

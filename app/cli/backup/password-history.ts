@@ -4,7 +4,10 @@ import { rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { inTransaction } from '../../services/syncstorage/store/database.ts';
-import { ERASE_ALL_HISTORIES, PASSWORD_HISTORY_TABLES } from '../../services/syncstorage/store/password-history/schema.ts';
+import {
+  ERASE_ALL_HISTORIES,
+  PASSWORD_HISTORY_TABLES,
+} from '../../services/syncstorage/store/password-history/schema.ts';
 import { copyDatabase, hasLog, readColumn } from './inspecting.ts';
 
 /**

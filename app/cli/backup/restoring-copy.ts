@@ -7,7 +7,14 @@
 import { constants, copyFileSync, existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { checkFreeSpace, explainFullDisk } from '../../box/archive/disk.ts';
-import { ACCOUNTS_FILE, DATABASES, isLink, RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
+import {
+  ACCOUNTS_FILE,
+  DATABASES,
+  isLink,
+  RECORDS_FILE,
+  realPathOf,
+  SIDE_FILE_SUFFIXES,
+} from '../../box/data-folder/layout.ts';
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
 import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';

@@ -1,8 +1,8 @@
 /** Queues of messages between devices, stored in Cassandra as plain rows with a TTL. */
 
 import { forEachConcurrent } from '../../platform/for-each-concurrent.ts';
-import { type AccountStore } from '../ports.ts';
 import { isQueueFull } from '../account-limits.ts';
+import type { AccountStore } from '../ports.ts';
 import type { CassandraClient } from './client.ts';
 import { deviceCommandValues, numberOf, textOf } from './columns.ts';
 import { DEVICE_COMMAND_SECONDS } from './lifetimes.ts';

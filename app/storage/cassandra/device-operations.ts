@@ -6,8 +6,8 @@
  */
 
 import type { Hex } from '../../domain/accounts/hex.ts';
-import { type AccountReader, type AccountStore } from '../ports.ts';
 import { DEVICES_MAX } from '../account-limits.ts';
+import type { AccountReader, AccountStore } from '../ports.ts';
 import { claimOfToken, findRow, readRow } from './claims.ts';
 import type { CassandraClient, Row } from './client.ts';
 import { deviceValues, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';

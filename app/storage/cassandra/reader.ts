@@ -4,9 +4,9 @@
  */
 
 import { createWorkQueue, QueueFull } from '../../platform/work-queue.ts';
-import type { StoreUnavailable } from '../errors.ts';
-import { type AccountKey, type AccountReader, type Requester } from '../ports.ts';
 import { DEVICES_MAX, SESSIONS_MAX } from '../account-limits.ts';
+import type { StoreUnavailable } from '../errors.ts';
+import type { AccountKey, AccountReader, Requester } from '../ports.ts';
 import {
   type DeviceRecord,
   type DeviceWithSession,

@@ -1,8 +1,8 @@
 /** Queues of messages between devices in a SQL store. */
 
 import { sql } from 'kysely';
-import { type AccountStore } from '../ports.ts';
 import { isQueueFull } from '../account-limits.ts';
+import type { AccountStore } from '../ports.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner } from './unavailable.ts';
 

@@ -1,8 +1,8 @@
 /** Device operations in a SQL store. They maintain a one-to-one relation between devices and sessions. */
 
 import type { Transaction } from 'kysely';
-import { type AccountStore } from '../ports.ts';
 import { DEVICES_MAX } from '../account-limits.ts';
+import type { AccountStore } from '../ports.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import type { Tables } from './schema.ts';
 import { createTransactionRunner } from './unavailable.ts';

@@ -1,8 +1,8 @@
 /** The account reader for SQL stores. */
 
 import type { CompiledQuery } from 'kysely';
-import { type AccountReader } from '../ports.ts';
 import { DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../account-limits.ts';
+import type { AccountReader } from '../ports.ts';
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from '../records.ts';
 import { createBatchedLookup } from './batching.ts';
 import type { SqlConnection } from './dialect/dialect.ts';

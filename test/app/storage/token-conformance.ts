@@ -2,9 +2,9 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
-import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
-import { type AccountStore } from '../../../app/storage/ports.ts';
 import { DEVICES_MAX, SESSIONS_MAX } from '../../../app/storage/account-limits.ts';
+import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
+import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
 import {
   accountOf,

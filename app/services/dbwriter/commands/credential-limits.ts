@@ -7,8 +7,8 @@
  */
 
 import { holderChain, holderOf } from '../../../domain/oauth/holders.ts';
-import { liveCredential } from '../../../storage/live-tokens.ts';
 import { CREDENTIALS_MAX } from '../../../storage/account-limits.ts';
+import { liveCredential } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 import { revoke } from './sign-out.ts';

@@ -1,6 +1,6 @@
 /**
  * The operations of the SQLite record store by which clients write. They are generators, so `yield*` runs a step that
- * may pause for other users' requests. A `Caller` is the requesting user, and a `Target` is a `Caller` with a collection.
+ * may pause for other users' requests. A `Caller` is the requesting user, and a `Target` adds a collection.
  *
  * SQL triggers copy each saved password that a write replaces or deletes to the user's password history. Before such a
  * write, the history is erased if the user's encryption key has changed, so that it never mixes copies under two keys.
@@ -10,7 +10,14 @@ import type { Caller, Task, UserOperations } from '../ports.ts';
 import type { Cleaner } from './cleaner.ts';
 import { isHistoryCollection } from './password-history/recording.ts';
 import { validateDeletion, validateUpload, type WriteCheckDependencies } from './write-checks.ts';
-import { type CompletionDependencies, commitBatch, discardHistoryIfUnwanted, finishCollectionWrite, recheckRevocation, storeLeaseAndFlush } from './write-completion.ts';
+import {
+  type CompletionDependencies,
+  commitBatch,
+  discardHistoryIfUnwanted,
+  finishCollectionWrite,
+  recheckRevocation,
+  storeLeaseAndFlush,
+} from './write-completion.ts';
 
 interface Dependencies extends WriteCheckDependencies, CompletionDependencies {
   readonly cleaner: Cleaner;
@@ -65,7 +72,8 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       validateDeletion(reader, target, deletion);
       if (isHistoryCollection(collection)) history.eraseIfKeyChanged(target);
       // Without ids, the whole collection is deleted.
-      const modified = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
+      const modified =
+        ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
       yield* finishCollectionWrite(deps, target);
       return modified;
     },

@@ -1,10 +1,10 @@
 /** Tests that revoked sessions do not crowd live ones out of an account's session list. */
 
 import { beforeEach, expect, test } from '@jest/globals';
+import { SESSIONS_MAX } from '../../../../app/storage/account-limits.ts';
 import { markSessionDead } from '../../../../app/storage/cassandra/session-operations.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
-import { type AccountStore } from '../../../../app/storage/ports.ts';
-import { SESSIONS_MAX } from '../../../../app/storage/account-limits.ts';
+import type { AccountStore } from '../../../../app/storage/ports.ts';
 import type { SessionRecord } from '../../../../app/storage/records.ts';
 import { accountOf, CREATED_AT, deviceOf, sessionOf } from '../records.ts';
 import { simulatedCassandra } from './simulated-cassandra.ts';

@@ -5,9 +5,9 @@
 
 import { expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
+import { DEVICE_COMMANDS_MAX } from '../../../../app/storage/account-limits.ts';
 import { ASSIGNMENT_STATEMENTS } from '../../../../app/storage/cassandra/assignments/statements.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
-import { DEVICE_COMMANDS_MAX } from '../../../../app/storage/account-limits.ts';
 import { createRandom } from '../../../../tools/prove/workload/random.ts';
 import { openStoreFixture } from '../../../support/store-fixture.ts';
 import { describeStoreConformance } from '../conformance.ts';
