@@ -44,7 +44,7 @@ const FULL = {
   tools: {
     timeoutMinutes: 30,
     // The rigs run the services and read the templates.
-    triggers: [...PRODUCT, 'tools/{bench,prove}/**', 'tools/{loadtest,rehearse,trial}{.ts,/**}'],
+    triggers: [...PRODUCT, 'tools/{bench,prove,rigs/cassandra}/**', 'tools/{loadtest,rehearse,trial}{.ts,/**}'],
   },
   'system-extra': {
     timeoutMinutes: 120,
