@@ -8,7 +8,7 @@ import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import { createTokenSigner, type ServiceToken } from '../../domain/assignments/service-token.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { credentialValidAt, type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
-import type { Log } from '../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
 import type { ValidityPeriod } from '../../platform/validity-period.ts';
 import { TokenRefused } from './token-errors.ts';
 
@@ -61,6 +61,7 @@ interface MinterOptions {
 export function createMinter({ secret: initialSecret, readSecret, now, log }: MinterOptions): Minter {
   let cached = { secret: initialSecret, readAt: now(), signers: new Map<string, Signer>() };
   let reloading: Promise<void> | undefined;
+  const mayReloadForNode = createLogThrottle({ intervalMs: MIN_RELOAD_INTERVAL_MS, now });
 
   const reload = async () => {
     try {
@@ -88,8 +89,9 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
       if (ageMs > RELOAD_INTERVAL_MS || ageMs < 0) reloading ??= reload();
       if (ageMs > STALE_MS || ageMs < 0) await reloading;
-      if (getSigner(user.node) === undefined && now() - cached.readAt > MIN_RELOAD_INTERVAL_MS) {
-        reloading ??= reload();
+      if (getSigner(user.node) === undefined) {
+        // The node may have been added since the last reload, however recent that was.
+        if (mayReloadForNode()) reloading ??= reload();
         await reloading;
       }
       const sign = getSigner(user.node);

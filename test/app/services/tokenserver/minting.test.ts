@@ -74,10 +74,18 @@ test('a dropped secret is no longer used after 30 s', async () => {
   expect(await signedBy()).toBe(0);
 });
 
-test("a new node's secret is picked up within a second", async () => {
+test("a new node's first users get tokens, even right after the secrets were read", async () => {
+  const node = 'https://node2.example.org';
+  stored = withNodeSecret(stored, { node, now });
+  const tokens = await Promise.all([1, 2].map((uid) => minter.mint({ ...USER, uid, node }, OPTIONS)));
+  expect(tokens).toMatchObject([{ duration: 300 }, { duration: 300 }]);
+});
+
+test('a node without a secret causes one reload per second', async () => {
   const node = 'https://node2.example.org';
   await expect(minter.mint({ ...USER, node }, OPTIONS)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   stored = withNodeSecret(stored, { node, now });
+  await expect(minter.mint({ ...USER, node }, OPTIONS)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   now += 1001;
   await expect(minter.mint({ ...USER, node }, OPTIONS)).resolves.toHaveProperty('id');
 });
