@@ -1,6 +1,6 @@
 /** Makes the `ping` of a dbwriter's SQL store fail while writes fail. */
 
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { createWriteProbe, type WriteProbe } from '../mysql/write-probe.ts';
 import { observeFailures } from '../observe-failures.ts';
 import type { AccountStore } from '../ports.ts';
@@ -15,14 +15,18 @@ const SQLITE_PROBE_EVERY_MS = 5000;
 
 export function withWriteHealth<Store extends AccountStore>(store: Store, connection: SqlConnection): Store {
   // No account has this uid. The table of emails is used because it accepts large values.
-  const key = { uid: `probe-${randomBytes(8).toString('hex')}`, kind: 'probe' };
+  const uid = `probe-${randomBytes(8).toString('hex')}`;
+  const smallRow = { uid, kind: 'probe', id: uid, sealed: '', takenAt: 0, minute: 0, failedAt: null };
+  // The primary key is (uid, kind). `createWriteProbe` says why the small row keeps its key, and a large one must not.
+  const newLargeRow = () => ({ ...smallRow, kind: randomUUID(), sealed: 'x'.repeat(LARGE_BYTES) });
   const createProbe = connection.dialect === 'mysql' ? createWriteProbe : createSqliteProbe;
   const probe = createProbe(({ isLarge }) =>
     runTransaction(connection, undefined, async (transaction) => {
-      const sealed = isLarge ? 'x'.repeat(LARGE_BYTES) : '';
-      const row = { ...key, id: key.uid, sealed, takenAt: 0, minute: 0, failedAt: null };
-      await transaction.insertInto('mails').values(row).execute();
-      await transaction.deleteFrom('mails').where('uid', '=', key.uid).where('kind', '=', key.kind).execute();
+      const rows = isLarge ? [smallRow, newLargeRow()] : [smallRow];
+      for (const row of rows) {
+        await transaction.insertInto('mails').values(row).execute();
+        await transaction.deleteFrom('mails').where('uid', '=', uid).where('kind', '=', row.kind).execute();
+      }
     }),
   );
   const ping = async () => {

@@ -14,8 +14,9 @@ import { openMysqlRecords } from '../../../../app/services/syncstorage/mysql/sto
 import { connectAsOperator } from '../../../../app/storage/mysql/connect.ts';
 import { startWriterRole } from '../../../../app/storage/mysql/replication/writer-role.ts';
 import { COLLATION } from '../../../../app/storage/mysql/server-check.ts';
+import { openSession } from '../../../../app/storage/mysql/session.ts';
 import { type MysqlServer, startMysqlServer } from '../../../../tools/mysql/server.ts';
-import { until } from '../../../../tools/waiting.ts';
+import { until, waitWhile } from '../../../../tools/waiting.ts';
 import { openMysqlStore } from '../../../support/mysql.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { NODE, START, serveStore } from '../../services/syncstorage/support/storage-service.ts';
@@ -151,7 +152,10 @@ async function loadBalancerHeartbeatStatus({ app }: Service): Promise<number> {
 }
 
 function untilHeartbeat(service: Service, status: number): Promise<void> {
-  return until(`a heartbeat of ${status}`, async () => (await heartbeatStatus(service)) === status, SLOW_POLLING);
+  return waitWhile(SLOW_POLLING, async () => {
+    if ((await heartbeatStatus(service)) === status) return undefined;
+    return `timed out waiting for a heartbeat of ${status}. The log ends with:\n${service.logLines.slice(-2).join('')}`;
+  });
 }
 
 /** A heartbeat's test write that waits for the lock of a blocked commit fails with error 1205, "Lock wait timeout". */
@@ -169,6 +173,14 @@ async function writeUntilFailure(service: Service): Promise<void> {
     expect(writes).toBeLessThan(WRITES_MAX);
     writes += 1;
   }
+}
+
+/** Opens a snapshot, as a backup does. InnoDB then keeps deleted rows until `cleanup` runs. */
+async function preventPurge(cleanup: AsyncDisposableStack, { url, logins }: MysqlServer): Promise<void> {
+  const session = await openSession({ url, login: logins.operator, timeoutMs: 60_000, waitTimeoutSeconds: 900 });
+  cleanup.defer(session.close);
+  await session.query('set transaction isolation level repeatable read');
+  await session.query('start transaction with consistent snapshot');
 }
 
 /** Moves `performance.now()` ahead until `cleanup` runs. */
@@ -228,6 +240,22 @@ describeAsRoot('on a full disk', () => {
       await untilHeartbeat(service, 200);
       expect(await service.tryWrite()).toBe(true);
     }
+  });
+
+  test('a large test write does not crash MySQL while the rows of earlier ones await their purge', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const disk = await mountSmallDisk(cleanup);
+    const server = await startMysqlOn(cleanup, disk);
+    await preventPurge(cleanup, server);
+    const services = [await startSyncStorage(cleanup, server), await startDbwriter(cleanup, server)];
+    for (const service of services) await untilHeartbeat(service, 200);
+
+    await disk.fill();
+    for (const service of services) await writeUntilFailure(service);
+    advanceMonotonicClock(cleanup, 60_000);
+    for (const service of services) expect(await heartbeatStatus(service)).toBe(503);
+
+    expect(await query(server.operator.database, 'select 1 as isRunning')).toEqual([{ isRunning: 1 }]);
   });
 });
 
