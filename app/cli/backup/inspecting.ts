@@ -2,7 +2,7 @@
 
 import { accessSync, chmodSync, constants, copyFileSync, existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
 import { BackupRefused } from '../../box/archive/manifest.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { ownerOf } from '../../domain/assignments/token-payload.ts';
@@ -48,15 +48,7 @@ export async function inspectDatabase(file: string, { name, scratch }: InspectOp
   try {
     accessSync(file, constants.R_OK);
     if ((await findLostLog(file)) !== undefined) return unusable('its write-ahead log is missing or damaged');
-    // SQLite reads a log only if it may write the log's index, so such a database is read from a copy.
-    const needsCopy = hasLog(file);
-    if (needsCopy) await copyDatabase(file, scratch);
-    const readable = needsCopy ? scratch : file;
-    if (name === ACCOUNTS_FILE) await checkAccountsDatabase(readable);
-    else checkRecordsDatabase(readable);
-    using database = new DatabaseSync(immutableUri(readable), { readOnly: true });
-    const { users, writtenAt } =
-      database.prepare(name === ACCOUNTS_FILE ? ACCOUNTS_SUMMARY : RECORDS_SUMMARY).get() ?? {};
+    const { users, writtenAt } = await readWithLog(file, scratch, (readable) => checkAndSummarize(readable, name));
     return {
       file,
       users: Number(users),
@@ -67,6 +59,29 @@ export async function inspectDatabase(file: string, { name, scratch }: InspectOp
     if (error instanceof BackupRefused) return unusable(error.message);
     const cause = (error as Error).cause ?? error;
     return unusable(`it cannot be read, or copied for reading: ${describeFileError(cause, file)}`);
+  }
+}
+
+async function checkAndSummarize(file: string, name: string): Promise<Record<string, SQLOutputValue>> {
+  if (name === ACCOUNTS_FILE) await checkAccountsDatabase(file);
+  else checkRecordsDatabase(file);
+  using database = new DatabaseSync(immutableUri(file), { readOnly: true });
+  return database.prepare(name === ACCOUNTS_FILE ? ACCOUNTS_SUMMARY : RECORDS_SUMMARY).get() ?? {};
+}
+
+/**
+ * Calls `read` with a file that has all of the database's commits. SQLite reads a write-ahead log only if it may write
+ * the log's index, so a database with a log is read from a temporary copy at `scratch`.
+ */
+export async function readWithLog<Result>(
+  file: string,
+  scratch: string,
+  read: (readable: string) => Result | Promise<Result>,
+): Promise<Result> {
+  try {
+    if (!hasLog(file)) return await read(file);
+    await copyDatabase(file, scratch);
+    return await read(scratch);
   } finally {
     for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(scratch + suffix, { force: true });
   }

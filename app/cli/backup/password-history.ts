@@ -1,14 +1,12 @@
 /** Erases the password history of a database that `restore` installs after the server may have run without it. */
 
-import { rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { inTransaction } from '../../services/syncstorage/store/database.ts';
 import {
   ERASE_ALL_HISTORIES,
   PASSWORD_HISTORY_TABLES,
 } from '../../services/syncstorage/store/password-history/schema.ts';
-import { copyDatabase, hasLog, readColumn } from './inspecting.ts';
+import { readColumn, readWithLog } from './inspecting.ts';
 
 /**
  * Returns the owners who have turned their history off. After a crash, the latest switches are in the write-ahead log,
@@ -18,17 +16,15 @@ import { copyDatabase, hasLog, readColumn } from './inspecting.ts';
 export async function readOffSwitches(file: string, scratch: string): Promise<readonly string[]> {
   const query = 'SELECT owner FROM passwordHistoryAccounts WHERE NOT isEnabled';
   const withoutLog = readColumn(file, query);
-  if (!hasLog(file)) return withoutLog;
   try {
-    await copyDatabase(file, scratch);
-    const turnedOn = new Set(readColumn(scratch, 'SELECT owner FROM passwordHistoryAccounts WHERE isEnabled'));
-    const turnedOff = new Set([...withoutLog, ...readColumn(scratch, query)]);
-    return [...turnedOff].filter((owner) => !turnedOn.has(owner));
+    return await readWithLog(file, scratch, (readable) => {
+      const turnedOn = new Set(readColumn(readable, 'SELECT owner FROM passwordHistoryAccounts WHERE isEnabled'));
+      const turnedOff = new Set([...withoutLog, ...readColumn(readable, query)]);
+      return [...turnedOff].filter((owner) => !turnedOn.has(owner));
+    });
   } catch {
     // A database that cannot be copied must not prevent its replacement.
     return withoutLog;
-  } finally {
-    for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(scratch + suffix, { force: true });
   }
 }
 
