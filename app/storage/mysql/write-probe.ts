@@ -29,10 +29,10 @@ export interface WriteProbe {
 
 /**
  * @param write commits a transaction that inserts rows and deletes them again. Two rules apply to their keys:
- * - The first row always has the same key, which no other process uses. A blocked commit outlives its connection, and
- *   its lock then keeps later test writes from each occupying another of the server's connections.
- * - A large row always has a new key. InnoDB turns an insert into an update if a deleted row with that key is not yet
- *   purged. Rolling back the update of a large value needs free space, and MySQL aborts if there is none.
+ * - The first row must be small and keep its key, which no other process uses. A blocked commit outlives its
+ *   connection, and its lock then keeps later test writes from each occupying another of the server's connections.
+ * - A large row must have a new key. InnoDB turns an insert into an update if a deleted row with that key is not yet
+ *   purged. Rolling back the update of a large value needs free space, and MySQL crashes if there is none.
  */
 export function createWriteProbe(write: (options: { readonly isLarge: boolean }) => Promise<void>): WriteProbe {
   let hasFailed = false;

@@ -1,6 +1,6 @@
 /** Makes the `ping` of a dbwriter's SQL store fail while writes fail. */
 
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { createWriteProbe, type WriteProbe } from '../mysql/write-probe.ts';
 import { observeFailures } from '../observe-failures.ts';
 import type { AccountStore } from '../ports.ts';
@@ -18,7 +18,7 @@ export function withWriteHealth<Store extends AccountStore>(store: Store, connec
   const uid = `probe-${randomBytes(8).toString('hex')}`;
   const smallRow = { uid, kind: 'probe', id: uid, sealed: '', takenAt: 0, minute: 0, failedAt: null };
   // The primary key is (uid, kind). `createWriteProbe` says why the small row keeps its key, and a large one must not.
-  const newLargeRow = () => ({ ...smallRow, kind: randomUUID(), sealed: 'x'.repeat(LARGE_BYTES) });
+  const newLargeRow = () => ({ ...smallRow, kind: randomBytes(8).toString('hex'), sealed: 'x'.repeat(LARGE_BYTES) });
   const createProbe = connection.dialect === 'mysql' ? createWriteProbe : createSqliteProbe;
   const probe = createProbe(({ isLarge }) =>
     runTransaction(connection, undefined, async (transaction) => {

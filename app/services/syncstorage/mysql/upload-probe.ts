@@ -18,6 +18,7 @@ export function createUploadProbe(context: Context): WriteProbe {
   const withoutQuota = { ...context, quotaBytes: undefined };
 
   const uploadAndDelete = async (transaction: Database, isLarge: boolean) => {
+    // The large rows have new keys despite the fixed id, because each upload gets a new batch and collection number.
     const payload = isLarge ? 'x'.repeat(LIMITS.max_record_payload_bytes) : '';
     const changes = [{ id: 'probe', payload, sortindex: undefined, ttl: undefined }];
     const startBatch = { changes, batch: undefined, isLast: false, check: () => undefined };

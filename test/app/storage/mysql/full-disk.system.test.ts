@@ -246,12 +246,14 @@ describeAsRoot('on a full disk', () => {
     await using cleanup = new AsyncDisposableStack();
     const disk = await mountSmallDisk(cleanup);
     const server = await startMysqlOn(cleanup, disk);
+    // The services' first test writes then leave deleted rows behind.
     await preventPurge(cleanup, server);
     const services = [await startSyncStorage(cleanup, server), await startDbwriter(cleanup, server)];
     for (const service of services) await untilHeartbeat(service, 200);
 
     await disk.fill();
     for (const service of services) await writeUntilFailure(service);
+    // Once the users' errors are a minute old, each heartbeat tries a large test write.
     advanceMonotonicClock(cleanup, 60_000);
     for (const service of services) expect(await heartbeatStatus(service)).toBe(503);
 
