@@ -48,7 +48,7 @@ export async function inspectDatabase(file: string, { name, scratch }: InspectOp
   try {
     accessSync(file, constants.R_OK);
     if ((await findLostLog(file)) !== undefined) return unusable('its write-ahead log is missing or damaged');
-    const { users, writtenAt } = await readWithLog(file, scratch, (readable) => checkAndSummarize(readable, name));
+    const { users, writtenAt } = await readWithLog(file, scratch, (path) => checkAndSummarize(path, name));
     return {
       file,
       users: Number(users),
@@ -76,10 +76,10 @@ async function checkAndSummarize(file: string, name: string): Promise<Record<str
 export async function readWithLog<Result>(
   file: string,
   scratch: string,
-  read: (readable: string) => Result | Promise<Result>,
+  read: (path: string) => Result | Promise<Result>,
 ): Promise<Result> {
+  if (!hasLog(file)) return read(file);
   try {
-    if (!hasLog(file)) return await read(file);
     await copyDatabase(file, scratch);
     return await read(scratch);
   } finally {

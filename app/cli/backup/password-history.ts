@@ -9,17 +9,17 @@ import {
 import { readColumn, readWithLog } from './inspecting.ts';
 
 /**
- * Returns the owners who have turned their history off. After a crash, the latest switches are in the write-ahead log,
- * which can only be read in a temporary copy at `scratch`. The file is also read without its log, because that may be
- * damaged or belong to another database.
+ * Returns the owners who have turned their history off. After a crash, the latest switches are in the write-ahead log.
+ * The file is also read without its log, because that may be damaged or belong to another database.
+ * @param scratch a free path for a temporary copy
  */
 export async function readOffSwitches(file: string, scratch: string): Promise<readonly string[]> {
   const query = 'SELECT owner FROM passwordHistoryAccounts WHERE NOT isEnabled';
   const withoutLog = readColumn(file, query);
   try {
-    return await readWithLog(file, scratch, (readable) => {
-      const turnedOn = new Set(readColumn(readable, 'SELECT owner FROM passwordHistoryAccounts WHERE isEnabled'));
-      const turnedOff = new Set([...withoutLog, ...readColumn(readable, query)]);
+    return await readWithLog(file, scratch, (path) => {
+      const turnedOn = new Set(readColumn(path, 'SELECT owner FROM passwordHistoryAccounts WHERE isEnabled'));
+      const turnedOff = new Set([...withoutLog, ...readColumn(path, query)]);
       return [...turnedOff].filter((owner) => !turnedOn.has(owner));
     });
   } catch {
