@@ -73,7 +73,7 @@ describeRingNode('a box with --store cassandra', () => {
   );
 
   test(
-    'is refused by the services of 3c2abfa, which would ignore the second factor',
+    'is refused by the services of 0.2.0, which would ignore the second factor',
     async () => {
       const environments = (await box.processes()).map(({ pid }) =>
         readFile(`/proc/${pid}/environ`, 'utf8').catch(() => ''),

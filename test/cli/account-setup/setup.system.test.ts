@@ -79,7 +79,11 @@ test('an empty account gets one policy version that covers all of its stacks', a
   expect(JSON.stringify(await readPolicy(PolicyArn))).not.toContain('loadtest');
 });
 
-test.each(['a014994', '3c2abfa', '20e5f06'])('the policy of release %s is extended for Aurora', async (commit) => {
+test.each([
+  ['0.1.0', 'a014994'],
+  ['0.2.0', '3c2abfa'],
+  ['0.3.0', '20e5f06'],
+])('the policy of release %s is extended for Aurora', async (_version, commit) => {
   await createPolicy(
     'picl-idp-deploy',
     execFileSync('git', ['show', `${commit}:docs/deploy-policy.json`], { encoding: 'utf8' }),

@@ -14,7 +14,7 @@ test.each([
   ['ring restore ring-2 of snap-0abc: is repaired', 'restore:repaired:ring-2:snap-0abc'],
   ['ring roll: restarts ring-1', 'roll:restarting:ring-1'],
   ['ring upgrade: files are rewritten', 'upgrade:sstables'],
-] as const)('reads "%s", stored by release 3c2abfa, as %s', (stored, state) => {
+] as const)('reads "%s", stored by release 0.2.0, as %s', (stored, state) => {
   expect(wasInterruptedAt({ previousState: stored }, state)).toBe(true);
   expect(wasInterruptedAt({ previousState: state }, state)).toBe(true);
 });
