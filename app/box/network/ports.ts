@@ -47,8 +47,6 @@ const MAX_BIND_ATTEMPTS = 50;
  */
 const RANDOM_PORTS_START = 11_000;
 const RANDOM_PORTS_END = 19_000;
-/** How long a random port stays reserved. This is longer than a process takes to start. */
-const RESERVED_MS = 120_000;
 
 /**
  * Finds a free port for each request. The result is `NO_PORT` for an undefined request or a busy optional port. Ports
@@ -118,7 +116,8 @@ async function bindRandom(host: string): Promise<Server> {
 }
 
 /**
- * Keeps other callers of `findPorts` from choosing the port before it is bound. The lock is an abstract socket, which only Linux has.
+ * Keeps other callers of `findPorts` from choosing the port until this process exits, because the port is unbound
+ * whenever its service starts or restarts. The lock is an abstract socket, which only Linux has.
  * @returns false if another caller has reserved the port
  */
 function reserve(port: number): Promise<boolean> {
@@ -126,10 +125,7 @@ function reserve(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const lock = createServer((socket) => socket.destroy()).unref();
     lock.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRINUSE'));
-    lock.listen({ path: `\0picl-idp-port-${port}`, exclusive: true }, () => {
-      setTimeout(() => lock.close(), RESERVED_MS).unref();
-      resolve(true);
-    });
+    lock.listen({ path: `\0picl-idp-port-${port}`, exclusive: true }, () => resolve(true));
   });
 }
 

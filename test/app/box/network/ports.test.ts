@@ -4,14 +4,20 @@ import { expect, test } from '@jest/globals';
 import { findPorts } from '../../../../app/box/network/ports.ts';
 import { loadBoxConfig } from '../../../../app/box/options/options.ts';
 import { tokenServerPort } from '../../../../app/box/prepare-start.ts';
+import { withFakeTimers } from '../../../support/fake-timers.ts';
 
 /** Of the data folders in `test/releases`, apart from the default storage port. */
 const LOWEST_RELEASED_PORT = 19_400;
 
-test('a free port is below the ephemeral and the released ports, and is not found again while its process starts', async () => {
+test('a free port is below the ephemeral and the released ports, and is not found again, even hours later', async () => {
   const ports: number[] = [];
   // Without the reservation, 300 random ports would have a duplicate in 99 of 100 runs.
-  while (ports.length < 300) ports.push((await findPorts({ one: 0 })).one);
+  await withFakeTimers(async (advance) => {
+    while (ports.length < 300) {
+      ports.push((await findPorts({ one: 0 })).one);
+      await advance(3_600_000);
+    }
+  });
   expect(Math.max(...ports)).toBeLessThan(LOWEST_RELEASED_PORT);
   if (process.platform === 'linux') expect(new Set(ports).size).toBe(300);
 });
