@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
-import { findPorts } from '../../app/box/network/ports.ts';
+import { withFreePort } from '../../app/box/network/ports.ts';
 import { timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
 import { poll, systemClock } from '../../app/platform/waiting.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
@@ -68,16 +68,15 @@ interface PortSessionOptions {
 }
 
 /** @throws Error when the session does not open */
-export async function openPortSession({
-  region,
-  instanceId,
-  via: instanceRole,
-  host,
-  remotePort = HTTPS_PORT,
-}: PortSessionOptions): Promise<PortSession> {
+export async function openPortSession(options: PortSessionOptions): Promise<PortSession> {
   requireSessionPlugin();
-  // Pick a free local port.
-  const { near: port } = await findPorts({ near: 0 });
+  return withFreePort((port) => startSession(port, options));
+}
+
+async function startSession(
+  port: number,
+  { region, instanceId, via: instanceRole, host, remotePort = HTTPS_PORT }: PortSessionOptions,
+): Promise<PortSession> {
   const { default: sdk } = await import('@aws-sdk/client-ssm');
   const client = new sdk.SSMClient({ region });
   const request = {

@@ -48,9 +48,13 @@ const MAX_BIND_ATTEMPTS = 50;
 const RANDOM_PORTS_START = 11_000;
 const RANDOM_PORTS_END = 19_000;
 
+/** The lock of each port that this process has reserved. */
+const reservations = new Map<number, Server>();
+
 /**
  * Finds a free port for each request. The result is `NO_PORT` for an undefined request or a busy optional port. Ports
- * stay bound until all are found, so none is returned twice.
+ * stay bound until all are found, so none is returned twice. A random port stays reserved until this process exits,
+ * because it is unbound whenever its service restarts.
  * @param hosts the address to bind for each port; defaults to loopback.
  * @throws PortTaken
  */
@@ -73,6 +77,16 @@ export async function findPorts<Name extends string>(
     return Object.fromEntries(allocated) as Record<Name, number>;
   } finally {
     await Promise.all(boundServers.map((server) => new Promise((resolve) => server.close(resolve))));
+  }
+}
+
+/** Reserves a random port only until `start` settles. Use it for a program that gets a new port at each start. */
+export async function withFreePort<Result>(start: (port: number) => Promise<Result>): Promise<Result> {
+  const { port } = await findPorts({ port: 0 });
+  try {
+    return await start(port);
+  } finally {
+    release(port);
   }
 }
 
@@ -108,16 +122,17 @@ async function bindNextFree(from: number, host: string): Promise<Server> {
 async function bindRandom(host: string): Promise<Server> {
   for (let tries = 0; tries < MAX_BIND_ATTEMPTS; tries += 1) {
     const port = randomInt(RANDOM_PORTS_START, RANDOM_PORTS_END);
-    const server = (await reserve(port)) ? await bind(port, host).catch(() => undefined) : undefined;
+    if (!(await reserve(port))) continue;
+    const server = await bind(port, host).catch(() => undefined);
     if (server !== undefined) return server;
+    release(port);
   }
   // Let the kernel choose. This also surfaces the error if the address cannot be bound at all.
   return bind(0, host);
 }
 
 /**
- * Keeps other callers of `findPorts` from choosing the port until this process exits, because the port is unbound
- * whenever its service starts or restarts. The lock is an abstract socket, which only Linux has.
+ * Keeps other callers of `findPorts` from choosing the port at random. The lock is an abstract socket, which only Linux has.
  * @returns false if another caller has reserved the port
  */
 function reserve(port: number): Promise<boolean> {
@@ -125,8 +140,16 @@ function reserve(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const lock = createServer((socket) => socket.destroy()).unref();
     lock.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRINUSE'));
-    lock.listen({ path: `\0picl-idp-port-${port}`, exclusive: true }, () => resolve(true));
+    lock.listen({ path: `\0picl-idp-port-${port}`, exclusive: true }, () => {
+      reservations.set(port, lock);
+      resolve(true);
+    });
   });
+}
+
+function release(port: number): void {
+  reservations.get(port)?.close();
+  reservations.delete(port);
 }
 
 async function bindWithRetry(port: number, host: string): Promise<Server> {

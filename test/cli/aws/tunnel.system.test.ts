@@ -1,6 +1,6 @@
 /** Tests the tunnels of operator commands, with a local port forwarder as the Session Manager plugin. */
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -10,9 +10,11 @@ import os from 'node:os';
 import { join } from 'node:path';
 import tls from 'node:tls';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { withFreePort } from '../../../app/box/network/ports.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import { createPairSecrets } from '../../../app/platform/secrets.ts';
+import { openPortSession } from '../../../cli/aws/port-session.ts';
 import { openTunnel } from '../../../cli/aws/tunnel.ts';
 import { environmentTarget } from '../../../cli/cassandra/cluster/environment-target.ts';
 import { excludeContacts } from '../../../cli/cassandra/ring/session.ts';
@@ -80,6 +82,19 @@ test('a tunnel skips an offline instance, and keeps its port when the instance i
     if (command.includes('/session-manager-plugin')) process.kill(pid, 'SIGKILL');
   await eventually(() => shakeHands(tunnel));
   expect(aws.sessions).toEqual(['i-old', 'i-new', 'i-new'].map((id) => `us-east-1 ${id} ${HOST}`));
+});
+
+test('a session leaves no port reserved, whether it opens or not', async () => {
+  const countReservations = () =>
+    execFileSync('ss', ['--unix', '--listening', '--processes'], { encoding: 'utf8' })
+      .split('\n')
+      .filter((line) => line.includes('@picl-idp-port-') && line.includes(`pid=${process.pid},`)).length;
+  const open = (instanceId: string) => openPortSession({ ...OPTIONS, via: 'webhead', instanceId });
+  const before = countReservations();
+  expect(await withFreePort(async () => countReservations())).toBe(before + 1);
+  await expect(open('i-offline')).rejects.toThrow('no session opens');
+  await (await open('i-online')).close();
+  expect(countReservations()).toBe(before);
 });
 
 test('MySQL is reached directly only from an address in its VPC, and only if the port accepts connections', async () => {
