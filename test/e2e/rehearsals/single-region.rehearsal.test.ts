@@ -63,7 +63,8 @@ async function scaleGenerators(count: number): Promise<readonly string[]> {
   await aws(`autoscaling set-desired-capacity --auto-scaling-group-name ${group} --desired-capacity ${count}`);
   return eventually(async () => {
     const generators = (await rehearsal.status()).machines.filter(({ role }) => role === 'generator');
-    expect(generators.map(({ pid }) => pid)).toEqual(Array(count).fill(expect.any(Number)));
+    // A terminating instance has no pid, and `toEqual` would take `[undefined]` for an empty list.
+    expect(generators.map(({ pid }) => pid)).toStrictEqual(Array(count).fill(expect.any(Number)));
     return generators.map(({ instanceId }) => instanceId);
   }, POLLING);
 }
