@@ -190,7 +190,8 @@ test("every alarm is within CloudWatch's limits: seven days, or one day with per
     const period = Number(Period ?? asObject(asObject(asArray(Metrics).at(-1))['MetricStat'])['Period']);
     return !(period * Number(EvaluationPeriods) <= (period < 3600 ? 86_400 : 604_800));
   });
-  expect(tooLong.map(({ resource }) => resource.Properties?.['AlarmName'])).toEqual([]);
+  // `toEqual` would accept an alarm without a name, because it takes `[undefined]` for an empty list.
+  expect(tooLong.map(({ resource }) => resource.Properties?.['AlarmName'])).toStrictEqual([]);
 });
 
 test('an incomplete newest period cannot silence an alarm on a sum', () => {
@@ -203,7 +204,7 @@ test('an incomplete newest period cannot silence an alarm on a sum', () => {
   const needAllPeriods = onSums.filter(
     ({ EvaluationPeriods, DatapointsToAlarm = EvaluationPeriods }) => DatapointsToAlarm === EvaluationPeriods,
   );
-  expect(needAllPeriods.map(({ AlarmName }) => AlarmName)).toEqual([]);
+  expect(needAllPeriods.map(({ AlarmName }) => AlarmName)).toStrictEqual([]);
 });
 
 test('the stalled-volume alarm watches the Auto Scaling group, so it follows a replaced volume', () => {

@@ -209,7 +209,8 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
       JSON.stringify(resource.Properties?.['TargetTrackingConfiguration']),
     );
     expect(policies.length).toBe({ dev: 0, loadtest: 6, prod: 7 }[environment]);
-    expect(policies.filter((policy) => !policy?.includes('ASGAverageCPUUtilization'))).toEqual([]);
+    // Another type of policy is `undefined` here, which `toEqual` would ignore.
+    expect(policies.filter((policy) => !policy?.includes('ASGAverageCPUUtilization'))).toStrictEqual([]);
     expect(resourcesOf(stacks, 'AWS::AutoScaling::LifecycleHook', 'AWS::AutoScaling::ScheduledAction')).toEqual([]);
   });
 
