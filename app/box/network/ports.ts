@@ -156,7 +156,10 @@ async function bindWithRetry(port: number, host: string): Promise<Server> {
   const deadline = Date.now() + BUSY_PORT_TIMEOUT_MS;
   const isInUse = (error: unknown) => ((error as PortTaken).cause as NodeJS.ErrnoException).code === 'EADDRINUSE';
   const shouldRetry = (error: unknown) => isInUse(error) && Date.now() <= deadline;
-  return retry(() => bind(port, host), { shouldRetry, pause: () => wait(RETRY_INTERVAL_MS) });
+  const server = await retry(() => bind(port, host), { shouldRetry, pause: () => wait(RETRY_INTERVAL_MS) });
+  // An earlier start may have chosen this port at random. Its reservation ended with that process.
+  if (port >= RANDOM_PORTS_START && port < RANDOM_PORTS_END) await reserve(port);
+  return server;
 }
 
 function bind(port: number, host: string): Promise<Server> {

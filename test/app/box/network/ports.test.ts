@@ -1,7 +1,8 @@
 /** Ports that are found for processes which bind them later. */
 
+import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { findPorts } from '../../../../app/box/network/ports.ts';
+import { findPorts, withFreePort } from '../../../../app/box/network/ports.ts';
 import { loadBoxConfig } from '../../../../app/box/options/options.ts';
 import { tokenServerPort } from '../../../../app/box/prepare-start.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
@@ -21,6 +22,17 @@ test('a free port is below the ephemeral and the released ports, and is not foun
   expect(Math.max(...ports)).toBeLessThan(LOWEST_RELEASED_PORT);
   if (process.platform === 'linux') expect(new Set(ports).size).toBe(300);
 });
+
+test.each(['preferred', 'ifFree'])(
+  'a random port is reserved again when a later start requests it as %s',
+  async (kind) => {
+    const port = await withFreePort(async (found) => found);
+    const storage = kind === 'preferred' ? { preferred: port } : { ifFree: port };
+    expect(await findPorts({ storage })).toEqual({ storage: port });
+    if (process.platform === 'linux')
+      expect(readFileSync('/proc/net/unix', 'utf8')).toContain(`@picl-idp-port-${port}`);
+  },
+);
 
 test('a preferred port is used if it is free, unless another service needs it', async () => {
   const { free } = await findPorts({ free: 0 });
