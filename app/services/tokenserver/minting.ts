@@ -82,6 +82,13 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
     cached.signers.set(node, created);
     return created;
   };
+  /** Looks for a node that was added since the last reload began. That reload may still be in progress. */
+  const reloadForNode = async (node: string): Promise<Signer | undefined> => {
+    await reloading;
+    if (getSigner(node) === undefined && mayReloadForNode()) reloading ??= reload();
+    await reloading;
+    return getSigner(node);
+  };
 
   return {
     mint: async (user, { seconds, credentialGeneration, passwordHistory }) => {
@@ -89,12 +96,7 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
       if (ageMs > RELOAD_INTERVAL_MS || ageMs < 0) reloading ??= reload();
       if (ageMs > STALE_MS || ageMs < 0) await reloading;
-      if (getSigner(user.node) === undefined) {
-        // The node may have been added since the last reload, however recent that was.
-        if (mayReloadForNode()) reloading ??= reload();
-        await reloading;
-      }
-      const sign = getSigner(user.node);
+      const sign = getSigner(user.node) ?? (await reloadForNode(user.node));
       if (sign === undefined) {
         const cause = new Error(`${user.node} has no secret: run picl-idp secrets rotate to create one`);
         throw new TokenRefused('UNAVAILABLE', { cause });

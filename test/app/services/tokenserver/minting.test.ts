@@ -81,6 +81,15 @@ test("a new node's first users get tokens, even right after the secrets were rea
   expect(tokens).toMatchObject([{ duration: 300 }, { duration: 300 }]);
 });
 
+test("a new node's first user gets a token, even during a reload that began before the node was added", async () => {
+  const node = 'https://node2.example.org';
+  now += 31_000;
+  const duringReload = minter.mint(USER, OPTIONS);
+  stored = withNodeSecret(stored, { node, now });
+  await expect(minter.mint({ ...USER, node }, OPTIONS)).resolves.toHaveProperty('id');
+  await duringReload;
+});
+
 test('a node without a secret causes one reload per second', async () => {
   const node = 'https://node2.example.org';
   await expect(minter.mint({ ...USER, node }, OPTIONS)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
