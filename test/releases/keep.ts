@@ -3,7 +3,7 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MIGRATIONS, migrationChecksum } from '../../app/storage/cassandra/migrations/list.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
@@ -15,7 +15,8 @@ import { createExternalFixture } from './create-external-fixture.ts';
 import { type FixtureStore, fileOf } from './released.ts';
 import { rolesWithPlaceholders } from './settings.ts';
 
-const ENTRY_POINTS = ['webhead', 'stretcher', 'keysigner', 'dbwriter', 'tokenserver'];
+const SERVICE_PROGRAMS = ['webhead.js', 'stretcher.js', 'keysigner.js', 'dbwriter.js', 'tokenserver.js'];
+const BOX_PROGRAMS = ['box.js', 'picl-idp.js', 'syncstorage.js'];
 const EXTRA_FILES = ['package.json', 'release.json', 'pages'];
 
 const [commit = ''] = process.argv.slice(2);
@@ -25,26 +26,11 @@ const fixtureFolder = join(process.cwd(), 'test/releases', commit);
 mkdirSync(fixtureFolder, { recursive: true });
 
 const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
-const bundle = execFileSync(
-  'tar',
-  [
-    '--sort=name',
-    '--owner=0',
-    '--group=0',
-    '--numeric-owner',
-    '--mtime=@0',
-    '-C',
-    folder,
-    '-c',
-    ...programsFrom(ENTRY_POINTS.map((name) => `${name}.js`)),
-    ...EXTRA_FILES,
-  ],
-  { maxBuffer: 100_000_000 },
-);
-writeFileSync(
-  join(fixtureFolder, 'services.tar.gz'),
-  execFileSync('gzip', ['-9n'], { input: bundle, maxBuffer: 100_000_000 }),
-);
+const serviceFiles = programsFrom(SERVICE_PROGRAMS);
+const boxFiles = programsFrom(BOX_PROGRAMS).filter((name) => !serviceFiles.includes(name));
+writeArchive('services.tar.gz', [...serviceFiles, ...EXTRA_FILES]);
+writeArchive('box.tar.gz', boxFiles);
+copyFileSync('Caddyfile', fileOf(commit, 'Caddyfile'));
 
 writeJson('settings.json', await rolesWithPlaceholders());
 writeJson('reads.json', RELEASE_OF_SOURCES);
@@ -78,6 +64,11 @@ function programsFrom(names: readonly string[]): readonly string[] {
       if (existsSync(join(folder, imported))) found.add(imported);
   }
   return [...found].sort();
+}
+
+function writeArchive(name: string, files: readonly string[]): void {
+  const reproducible = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--mtime=@0', '-I', 'gzip -9n'];
+  execFileSync('tar', [...reproducible, '-C', folder, '-cf', fileOf(commit, name), ...files]);
 }
 
 function writeJson(name: string, content: unknown, store?: FixtureStore): void {
