@@ -29,8 +29,8 @@ services:
     tmpfs: [/config, /data]
     cap_drop: [ALL]
     # The image's binary does not start without NET_BIND_SERVICE.
-    # Without DAC_READ_SEARCH, root cannot read a Caddyfile that is private to the clone's owner.
-    cap_add: [NET_BIND_SERVICE, DAC_READ_SEARCH]
+    # Without DAC_OVERRIDE, root cannot read a Caddyfile that is private to the clone's owner.
+    cap_add: [NET_BIND_SERVICE, DAC_OVERRIDE]
     security_opt: ["no-new-privileges:true"]
     # Makes `up --wait` fail if Caddy cannot start.
     healthcheck:

@@ -55,8 +55,8 @@ services:
     tmpfs:
       - /config
     cap_drop: [ALL]
-    # Without DAC_READ_SEARCH, root cannot read a Caddyfile that is private to the clone's owner.
-    cap_add: [NET_BIND_SERVICE, DAC_READ_SEARCH]
+    # Without DAC_OVERRIDE, root cannot read a Caddyfile that is private to the clone's owner.
+    cap_add: [NET_BIND_SERVICE, DAC_OVERRIDE]
     security_opt: ["no-new-privileges:true"]
     # Makes `up --wait` fail if Caddy cannot start.
     healthcheck:
