@@ -32,6 +32,13 @@ const HEADER_BYTES_MAX = 16_384;
 const PARAMETER_CHARACTERS_MAX = 512;
 const HEARTBEAT_TIMEOUT_MS = 5000;
 
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** The route is a health check, which load balancers call without credentials. */
+    isProbe?: boolean;
+  }
+}
+
 export interface HttpServerOptions {
   /** The logger of the service whose metrics count the requests. @default - they are not counted */
   readonly log?: Log;
@@ -176,12 +183,13 @@ export function registerProbes(
     { intervalMs: 1000, timeoutMs: HEARTBEAT_TIMEOUT_MS, now: () => performance.now() },
     heartbeat,
   );
+  const probe = { config: { isProbe: true } };
   for (const prefix of new Set(['', pathPrefix])) {
-    app.get(`${prefix}/__lbheartbeat__`, async (_request, reply) => {
+    app.get(`${prefix}/__lbheartbeat__`, probe, async (_request, reply) => {
       if (app.isDraining()) return reply.code(503).send({ draining: true });
       return isReady() ? {} : reply.code(503).send({ starting: true });
     });
-    app.get(`${prefix}/__heartbeat__`, async (_request, reply) => {
+    app.get(`${prefix}/__heartbeat__`, probe, async (_request, reply) => {
       try {
         await check();
         return describe?.() ?? {};
@@ -193,7 +201,7 @@ export function registerProbes(
       }
     });
     for (const path of hasRoot ? ['/__version__'] : ['/', '/__version__'])
-      app.get(prefix + path, async (_request, reply) =>
+      app.get(prefix + path, probe, async (_request, reply) =>
         reply.type('application/json; charset=utf-8').send(versionText(version)),
       );
   }

@@ -21,6 +21,8 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** The raw body, for verifying the payload hash. */
     rawBody?: Buffer;
+    /** The service that signed the call. Set only on routes that `requireSignedCalls` protects. */
+    callerName: string;
   }
   interface FastifyContextConfig {
     /** The route accepts any body of any type, and ignores it. */
@@ -35,41 +37,42 @@ interface Caller {
   readonly key: Uint8Array;
 }
 
-interface ServiceCallVerifier {
-  /** Verifies the request and adopts the caller's request id. @returns the caller's name. @throws CallRefused */
-  verify(request: FastifyRequest): string;
+interface SignedCallOptions {
+  /** This service's URL as configured on its callers. The MAC covers its host and port. */
+  readonly url: string;
+  /** The shared secrets of each allowed caller, by service name. */
+  readonly callers: Readonly<Record<string, PairSecrets>>;
+  /** ms since the epoch */
+  readonly now: () => number;
 }
 
 /**
- * Creates a verifier, and installs a JSON parser that keeps the raw body.
- * @param url this service's URL as configured on its callers. The MAC covers its host and port.
- * @param callers the shared secrets of each allowed caller, by service name.
+ * Protects every route of a Fastify scope except the health checks. A route runs only if the call's signature, age and
+ * body are valid, and then has the caller's request id. Otherwise the scope's error handler gets a `CallRefused`.
  */
-export function createServiceCallVerifier(
-  app: FastifyInstance,
-  { url, callers, now }: { url: string; callers: Readonly<Record<string, PairSecrets>>; now: () => number },
-): ServiceCallVerifier {
+export function requireSignedCalls(scope: FastifyInstance, { url, callers, now }: SignedCallOptions): void {
   const serviceUrl = new URL(url);
   const { hostname } = serviceUrl;
   const port = portOf(serviceUrl);
   const callersByKeyId = callersById(callers);
-  keepRawBody(app);
-  return {
-    verify: (request) => {
-      const header = parseHawkHeader(request.headers.authorization ?? '');
-      if (header === undefined) throw new CallRefused('no Hawk signature');
-      const caller = callersByKeyId.get(header.id);
-      if (caller === undefined) throw new CallRefused('unknown caller');
-      if (!verifyHawkMac(caller.key, header, { method: request.method, resource: request.url, host: hostname, port })) {
-        throw new CallRefused('wrong signature');
-      }
-      if (Math.abs(now() / 1000 - Number(header.ts)) > SKEW_SECONDS_MAX)
-        throw new CallRefused('clock differs by more than a minute');
-      if (!payloadHashMatches(header, request)) throw new CallRefused('wrong payload hash');
-      adoptRequestId(request);
-      return caller.name;
-    },
-  };
+  keepRawBody(scope);
+  scope.decorateRequest('callerName', '');
+  // This is the first hook that runs after the body has been read.
+  scope.addHook('preValidation', async (request) => {
+    if (request.is404 || request.routeOptions.config.isProbe === true) return;
+    const header = parseHawkHeader(request.headers.authorization ?? '');
+    if (header === undefined) throw new CallRefused('no Hawk signature');
+    const caller = callersByKeyId.get(header.id);
+    if (caller === undefined) throw new CallRefused('unknown caller');
+    if (!verifyHawkMac(caller.key, header, { method: request.method, resource: request.url, host: hostname, port })) {
+      throw new CallRefused('wrong signature');
+    }
+    if (Math.abs(now() / 1000 - Number(header.ts)) > SKEW_SECONDS_MAX)
+      throw new CallRefused('clock differs by more than a minute');
+    if (!payloadHashMatches(header, request)) throw new CallRefused('wrong payload hash');
+    adoptRequestId(request);
+    request.callerName = caller.name;
+  });
 }
 
 /** Whether the header's payload hash matches the raw body. */

@@ -10,7 +10,7 @@ import type { Log } from '../../platform/log.ts';
 import { accountLog, limitedLog } from '../../platform/log-limit.ts';
 import { metricsOf } from '../../platform/metrics.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
-import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
+import { requireSignedCalls } from '../../platform/service-call/verifier.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
 import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';
@@ -100,7 +100,7 @@ interface CommandRoute {
 export function createDbwriterServer(options: DbwriterServerOptions): FastifyInstance {
   const { log, callers, url, ping, role, writesMax, hashKey, now, tls, drainMs } = options;
   const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
-  const verifier = createServiceCallVerifier(app, {
+  requireSignedCalls(app, {
     url,
     callers: Object.fromEntries(Object.entries(callers).map(([name, { secrets }]) => [name, secrets])),
     now,
@@ -116,7 +116,6 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
 
   if (role !== undefined)
     app.get(WRITER_STATUS_PATH, async (request) => {
-      verifier.verify(request);
       // Services poll this route to find the active dbwriter, and report in the query how far their replica has got.
       const replicaReport = replicaReportSchema.safeParse(request.query).data;
       return role.status(replicaReport);
@@ -125,7 +124,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   let writesInFlight = 0;
   metricsOf(log).gauge('commands.inFlight', () => writesInFlight);
   app.post<CommandRoute>('/v1/commands/:name', async (request, reply) => {
-    const callerName = verifier.verify(request);
+    const { callerName } = request;
     const caller = callers[callerName];
     const { name } = request.params;
     const definition = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;

@@ -10,7 +10,7 @@ import type { Log } from '../../platform/log.ts';
 import { limitedLog } from '../../platform/log-limit.ts';
 import { batchedRequestIds, withRequestId } from '../../platform/request-id.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
-import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
+import { requireSignedCalls } from '../../platform/service-call/verifier.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { batchRequest, MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH, TIMING_QUERY } from './signature-batch.ts';
 import {
@@ -36,7 +36,7 @@ export interface KeysignerServerOptions extends SignerOptions {
 export function createKeysignerServer(options: KeysignerServerOptions): FastifyInstance {
   const { log, keys, tokenKeys, url, webheadSecrets, now, tls, drainMs } = options;
   const app = createHttpServer({ log, bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
-  const verifier = createServiceCallVerifier(app, { url, callers: { webhead: webheadSecrets }, now });
+  requireSignedCalls(app, { url, callers: { webhead: webheadSecrets }, now });
   registerProbes(app, {
     version: readReleaseVersion(),
     heartbeat: async () => void keys.published(),
@@ -46,28 +46,24 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
   app.setErrorHandler((error: FastifyError, _request, reply) => send(reply, errorResponse(error, log)));
   logConnectionFailures(app, log);
 
-  app.get('/v1/keys', async (request) => {
-    verifier.verify(request);
-    return { keys: keys.published(), tokenKeys: tokenKeys.published() };
-  });
+  app.get('/v1/keys', async () => ({ keys: keys.published(), tokenKeys: tokenKeys.published() }));
 
   const signers = createSigners(options);
   for (const [path, handle] of signers)
     app.post(path, async (request, reply) => {
-      const response = await handle(verifier.verify(request), request.body);
+      const response = await handle(request.callerName, request.body);
       if (!request.url.endsWith(TIMING_QUERY)) return send(reply, response);
       return send(reply, { ...response, body: { ...response.body, insideMs: reply.elapsedTime } });
     });
 
   app.post(SIGNATURE_BATCH_PATH, { bodyLimit: MAX_SIGNATURE_BATCH * BODY_BYTES_MAX }, async (request, reply) => {
-    const caller = verifier.verify(request);
     const batch = batchRequest.safeParse(request.body);
     if (!batch.success) return send(reply, badRequest('wrong request', formatIssues(batch.error)));
     const requestIds = batchedRequestIds(request);
     const pendingResponses = batch.data.requests.map(({ path, body }, index) =>
       withRequestId(requestIds[index], async () => {
         try {
-          return (await signers.get(path)?.(caller, body)) ?? NO_SUCH_ROUTE;
+          return (await signers.get(path)?.(request.callerName, body)) ?? NO_SUCH_ROUTE;
         } catch (error) {
           return errorResponse(error as FastifyError, log);
         }

@@ -9,7 +9,7 @@ import { createHttpServer, listeningPort } from '../../../app/platform/http-serv
 import { createLogger } from '../../../app/platform/log.ts';
 import { currentRequestId, withRequestId } from '../../../app/platform/request-id.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
-import { createServiceCallVerifier } from '../../../app/platform/service-call/verifier.ts';
+import { requireSignedCalls } from '../../../app/platform/service-call/verifier.ts';
 import { until } from '../../../tools/waiting.ts';
 
 const SECRETS = { current: { id: 'webhead-1', key: 'aa'.repeat(32) } };
@@ -44,9 +44,8 @@ async function startServices() {
   if (front === undefined || back === undefined) throw new Error('expected two services');
   const url = `http://${HOST}:${port}`;
   const caller = createServiceCaller({ url, secrets: SECRETS, connectionsMax: 4, callsMax: 100, timeoutMs: 10_000 });
-  const { verify } = createServiceCallVerifier(back.app, { url, callers: { webhead: SECRETS }, now: Date.now });
+  requireSignedCalls(back.app, { url, callers: { webhead: SECRETS }, now: Date.now });
   back.app.post('/', async (request) => {
-    verify(request);
     await wait(1);
     back.log.info(request.body as { uid: string }, 'stored');
     return {};

@@ -11,7 +11,7 @@ import {
   NeighbourUnavailable,
   type ServiceCaller,
 } from '../../../app/platform/service-call/caller.ts';
-import { CallRefused, createServiceCallVerifier } from '../../../app/platform/service-call/verifier.ts';
+import { CallRefused, requireSignedCalls } from '../../../app/platform/service-call/verifier.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { startResetter } from '../../support/zones.ts';
 
@@ -28,14 +28,14 @@ async function startService({ clockOffsetMs = 0, signatures = [] as string[] } =
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const app = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
-  const { verify } = createServiceCallVerifier(app, {
+  requireSignedCalls(app, {
     url,
     callers: { webhead: { current: NEW, previous: OLD } },
     now: () => Date.now() + clockOffsetMs,
   });
   app.post('/echo', async (request) => {
     signatures.push(request.headers.authorization ?? '');
-    return { caller: verify(request), body: request.body };
+    return { caller: request.callerName, body: request.body };
   });
   app.post('/busy', async (_request, reply) => reply.code(503).header('retry-after', 7).send({}));
   await app.listen({ host: '127.0.0.1', port });
