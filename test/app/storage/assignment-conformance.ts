@@ -162,7 +162,7 @@ export function describeAssignments(
       await store.updateNode(SERVICE, { node, capacity: 3 });
       const users = [newUser(), newUser(), newUser()];
       for (const user of users) await assign(user);
-      await store.updateNode(SERVICE, { node, revokedAt: Date.now() });
+      await store.updateNode(SERVICE, { node, revokedAt: Date.now() + HOUR_MS });
       for (const user of users) {
         const late = await store.assignUser(newUser(), { seen: undefined, claims: claims(1) });
         expect(late.outcome).toBe('no-capacity');

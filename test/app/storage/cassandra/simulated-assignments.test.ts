@@ -15,7 +15,14 @@ import { confirmationsOf } from './test-store.ts';
 
 const client = simulatedCassandra();
 
-const openStore = (cluster: CassandraClient, now = Date.now) =>
+let lastTime = 0;
+/** The store orders assignments and revocations by time. Unlike Cassandra, the simulation can do several in one millisecond. */
+function advancingClock(): number {
+  lastTime = Math.max(lastTime + 1, Date.now());
+  return lastTime;
+}
+
+const openStore = (cluster: CassandraClient, now = advancingClock) =>
   createCassandraStore({
     client: cluster,
     confirmations: confirmationsOf(cluster),
