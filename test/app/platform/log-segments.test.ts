@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { createSegmentWriter } from '../../../app/platform/log-segments.ts';
+import { testOnLinux } from '../../support/linux-only.ts';
 
 const START = Date.UTC(2026, 11, 22, 10, 15, 0, 123);
 
@@ -89,7 +90,7 @@ const CUT_WRITER = `
   write('e\\n');
 `;
 
-test('counts a partially written line as dropped, and starts the next on a new line', () => {
+testOnLinux('counts a partially written line as dropped, and starts the next on a new line', () => {
   const module = join(process.cwd(), 'app/platform/log-segments.ts');
   const flags = ['--disable-warning=ExperimentalWarning', '--input-type=module', '--eval', CUT_WRITER];
   const { status, signal, stderr } = spawnSync(process.execPath, [...flags, module, folder], { encoding: 'utf8' });

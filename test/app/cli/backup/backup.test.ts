@@ -4,7 +4,7 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { chown, cp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -198,24 +198,6 @@ describe('a restore into a folder without newer accounts', () => {
     expect(await readFile(secrets, 'utf8')).toBe(renewed);
     expect(box.rows('SELECT uid FROM accounts')).toHaveLength(2);
   });
-});
-
-(process.getuid?.() === 0 ? test : test.skip)('files restored by root belong to the service user', async () => {
-  await backUp();
-  const owner = 65_534;
-  const home = join(folder.path, 'home');
-  await mkdir(home);
-  await chown(home, owner, owner);
-  const other = join(home, 'data');
-  const ownersOf = async () => {
-    const names = ['', ...(await readdir(other, { recursive: true }))];
-    return new Set(await Promise.all(names.map(async (name) => (await stat(join(other, name))).uid)));
-  };
-  await restore(other);
-  expect(await ownersOf()).toEqual(new Set([owner]));
-  await command('backup', join(folder.path, 'next.tar.gz'), '--data', other);
-  await command('restore', join(folder.path, 'next.tar.gz'), '--data', other);
-  expect(await ownersOf()).toEqual(new Set([owner]));
 });
 
 describe('a restore changes nothing', () => {

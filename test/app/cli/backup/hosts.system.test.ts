@@ -179,6 +179,17 @@ test('a data folder that is a link, with secrets that are links as Kubernetes ma
     expect(await stat(box.folder)).toMatchObject({ uid: 0, mode: 0o42770 });
   });
 
+  test("a new data folder belongs to its parent's owner, also after a second restore", async () => {
+    await mkdir(at('home'));
+    await chown(at('home'), SERVICE_USER, SERVICE_USER);
+    await command('backup', at('backup'), '--data', box.folder);
+    await command('restore', at('backup'), '--data', at('home/data'));
+    expect(foreignFiles('home')).toBe('');
+    await command('backup', at('next'), '--data', at('home/data'));
+    await command('restore', at('next'), '--data', at('home/data'));
+    expect(foreignFiles('home')).toBe('');
+  });
+
   test('the service can use what is restored onto an empty group-writable volume', async () => {
     await command('backup', at('backup'), '--data', box.folder);
     await mkdir(at('other'));

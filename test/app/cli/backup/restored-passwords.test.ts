@@ -140,7 +140,7 @@ describe('with passwords that were changed, deleted and added after the backup',
     expect((await restore('--keep-passwords')).stdout).toContain('had no newer saved passwords');
     const guide = readFileSync('docs/self-hosting/backups.md', 'utf8');
     const [, commands = ''] = /#### Change your choice\n.*?```sh\n(.*?)```/s.exec(guide) ?? [];
-    const program = `${process.execPath} --no-warnings ${process.cwd()}/app/cli/picl-idp.ts`;
+    const program = `"${process.execPath}" --no-warnings "${process.cwd()}/app/cli/picl-idp.ts"`;
     const script = commands.replaceAll('before-restore-TIME', basename(replaced)).replace('npx picl-idp', program);
     execSync(script, { cwd: root });
     await restore('--keep-passwords');

@@ -16,6 +16,7 @@ import type { QueueReader } from '../../../../app/services/log-router/queue/read
 import { envelope } from '../../../../tools/rigs/line-sender.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { until } from '../../../../tools/waiting.ts';
+import { testOnLinux } from '../../../support/linux-only.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { type FakeS3, linesOf, startFakeS3 } from './fake-s3.ts';
 
@@ -143,7 +144,7 @@ test('add() rejects if the file write fails under backpressure', async () => {
   await outcome;
 });
 
-test('repeated queue read errors leak no file descriptors', async () => {
+testOnLinux('repeated queue read errors leak no file descriptors', async () => {
   await stop();
   let failures = 5;
   await start({

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { listeningPort } from '../../../../app/platform/http-server.ts';
 import { createAdmission } from '../../../../app/services/syncstorage/in-flight.ts';
 import { until } from '../../../../tools/waiting.ts';
+import { testOnLinux } from '../../../support/linux-only.ts';
 import { authorizationOf, openStorageService, type StorageService, tokenOf } from './support/storage-service.ts';
 
 const MIB = 1_048_576;
@@ -237,17 +238,14 @@ describe('on real connections', () => {
   });
 
   // Only Linux has a second loopback address by default.
-  (process.platform === 'linux' ? test : test.skip)(
-    'an address that opens many connections loses its own, not those of others',
-    async () => {
-      const other = await open('', '127.0.0.2');
-      for (let index = 0; index < 512; index += 1) await open('');
-      await until('a closed connection', () => sockets.some((socket) => socket.resume().closed));
-      expect(sockets.findIndex((socket) => socket.closed)).toBe(1);
-      other.write(`${signed('GET', 7, '/info/collections')}\r\n`);
-      expect(await responseOf(other)).toMatch('HTTP/1.1 200');
-    },
-  );
+  testOnLinux('an address that opens many connections loses its own, not those of others', async () => {
+    const other = await open('', '127.0.0.2');
+    for (let index = 0; index < 512; index += 1) await open('');
+    await until('a closed connection', () => sockets.some((socket) => socket.resume().closed));
+    expect(sockets.findIndex((socket) => socket.closed)).toBe(1);
+    other.write(`${signed('GET', 7, '/info/collections')}\r\n`);
+    expect(await responseOf(other)).toMatch('HTTP/1.1 200');
+  });
 
   test('the limits on connections and buffered bytes can be configured', async () => {
     await service.close();

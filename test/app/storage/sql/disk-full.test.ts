@@ -8,6 +8,7 @@ import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { openSqlite } from '../../../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../../../app/storage/sql/migrate.ts';
 import { createSqlStore } from '../../../../app/storage/sql/store.ts';
+import { testOnLinux } from '../../../support/linux-only.ts';
 import { accountOf, CREATED_AT, eventOf, passwordOf, REQUESTER } from '../records.ts';
 import { runChild } from './children/run-child.ts';
 import { openEmbedded, temporaryFile } from './temporary.ts';
@@ -57,7 +58,7 @@ function limitFileSize(pid: number | undefined, bytes: number | 'unlimited'): vo
   if (status !== 0) throw new Error(`prlimit failed: ${error?.message ?? stderr.toString()}`);
 }
 
-test('writes fail while the file cannot grow and then resume, without losing acknowledged data', async () => {
+testOnLinux('writes fail while the file cannot grow and then resume, without losing acknowledged data', async () => {
   const { file, remove } = await temporaryFile();
   const child = runChild('acknowledging-writer.ts', [file, '0']);
   await child.until('write', (lines) => lines.length >= 10);
