@@ -118,9 +118,17 @@ export function completeRestore(folder: string): readonly string[] {
   return isRestoreInterrupted(folder) ? installAll(folder) : [];
 }
 
+/** Returns a name for replaced files that the data folder does not have yet, even if the clock has not advanced. */
+export function newReplacedFolderName(folder: string): string {
+  for (let time = Date.now(); ; time += 1) {
+    const name = `before-restore-${time}`;
+    if (!existsSync(join(folder, name))) return name;
+  }
+}
+
 function installAll(folder: string): readonly string[] {
   const readyFolder = join(folder, READY_FOLDER);
-  const suffix = `before-restore-${Date.now()}`;
+  const suffix = newReplacedFolderName(folder);
   const externalReplacedFolders: string[] = [];
   try {
     for (const name of stagedFiles(readyFolder)) {

@@ -16,7 +16,13 @@ import {
   SIDE_FILE_SUFFIXES,
 } from '../../box/data-folder/layout.ts';
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
-import { completeRestore, discardStaging, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
+import {
+  completeRestore,
+  discardStaging,
+  newReplacedFolderName,
+  replaceData,
+  startStaging,
+} from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
 import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
@@ -145,7 +151,7 @@ async function keepUntouchedCopy(folder: string, name: string): Promise<string |
   if (!existsSync(file) || !hasLog(file)) return undefined;
   const warning = `Warning: the next start applies ${file}-wal to ${file}. If the two did not arrive together, first move that log and ${file}-shm to another folder.`;
   const suffixes = ['', ...SIDE_FILE_SUFFIXES].filter((suffix) => existsSync(file + suffix) && !isLink(file + suffix));
-  const aside = join(folder, `before-restore-${Date.now()}`);
+  const aside = join(folder, newReplacedFolderName(folder));
   const owner = findServiceOwner(folder);
   try {
     // Root must not follow a link to a file that the service's user could not get otherwise.

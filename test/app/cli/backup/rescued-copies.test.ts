@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, jest, test } from '@jest/globals';
 import { checkRecords } from '../../../../app/box/data-folder/data-checks.ts';
 import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
 import { toStartFailure } from '../../../../app/box/start-errors.ts';
@@ -24,6 +24,7 @@ import { createKeyring } from '../../../../app/services/dbwriter/keyring.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { ANAS, command, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox } from '../../../support/cli/stopped-box.ts';
+import { testOnLinux } from '../../../support/linux-only.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { accountOf } from '../../storage/records.ts';
 
@@ -146,7 +147,17 @@ test('--set-aside keeps an untouched copy of a database that has a log, and says
     expect(readFileSync(join(kept, name), 'base64') === before[name]).toBe(true);
 });
 
-test('--set-aside works without room for a copy of the present database', async () => {
+test('two restores in one millisecond each keep the files that they replace', async () => {
+  await rescueAccounts();
+  await rescueRecords();
+  using _clock = jest.spyOn(Date, 'now').mockReturnValue(1_800_000_000_000);
+  await run('restore', at(ACCOUNTS_COPY));
+  await run('restore', at(RECORDS_COPY));
+  expect(readdirSync(at('before-restore-1800000000000'))).toContain('accounts.sqlite');
+  expect(readdirSync(at('before-restore-1800000000001'))).toContain('records.sqlite');
+});
+
+testOnLinux('--set-aside works without room for a copy of the present database', async () => {
   const name = `${RECORDS_COPY}.partial`;
   await rescueRecords(name);
   leaveLog();
