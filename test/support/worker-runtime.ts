@@ -13,6 +13,9 @@ const Runtime = jestRuntime as unknown as typeof jestRuntime.default;
 /** Project modules, Jest's per-file packages, and packages that depend on `moduleNameMapper`. */
 const LOADED_BY_JEST = /^(?:[./]|jest-|@jest\/|expect$|browserid-)/;
 
+/** This module keeps files open for the life of the process. A copy per test file would leave them to the garbage collector. */
+const LOADED_ONCE = '/sqlite-file-start.ts';
+
 interface Executor {
   readonly injectedModuleParameters: readonly string[];
   compile(source: string, filename: string): unknown;
@@ -46,6 +49,6 @@ export default class WorkerRuntime extends Runtime {
 
   override requireModuleOrMock<Module>(from: string, name: string): Module {
     const isJests = LOADED_BY_JEST.test(name) || isBuiltin(name) || from.includes('/node_modules/');
-    return isJests ? super.requireModuleOrMock(from, name) : createRequire(from)(name);
+    return isJests && !name.endsWith(LOADED_ONCE) ? super.requireModuleOrMock(from, name) : createRequire(from)(name);
   }
 }

@@ -1,6 +1,6 @@
 /** Tests the node and user commands with `--dbwriter`, against an in-process dbwriter and store. */
 
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { changeNodeSecrets, readSigningSecret } from '../../../app/box/node-secrets/signing-secret-store.ts';
 import { addNode, compromiseNode, removeNode } from '../../../app/cli/assignments/nodes.ts';
 import { resetNode } from '../../../app/cli/assignments/reset.ts';
@@ -82,8 +82,9 @@ async function run(
   return { code: await command({ log: capture, error: capture }), said: lines.join('\n') };
 }
 
-/** Runs the action with `process.stderr.isTTY` overridden. */
+/** Runs the action with `process.stderr.isTTY` overridden, and discards its progress line. */
 async function onTerminal<Result>(isTTY: boolean, action: () => Promise<Result>): Promise<Result> {
+  using _write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
   const before = Object.getOwnPropertyDescriptor(process.stderr, 'isTTY');
   Object.defineProperty(process.stderr, 'isTTY', { value: isTTY, configurable: true });
   try {

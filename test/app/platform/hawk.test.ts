@@ -3,7 +3,6 @@
 import { createHmac } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { parse } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { parseHawkHeader, writeHawkHeader } from '../../../app/platform/hawk/header.ts';
@@ -11,7 +10,7 @@ import { hawkMac, hawkPayloadHash, timingSafeEqualStrings, verifyHawkMac } from 
 import { hawkNormalizedString } from '../../../app/platform/hawk/normalized.ts';
 
 const hapiHawk = createRequire(join(process.cwd(), 'package.json'))('@hapi/hawk') as {
-  client: { header(url: string, method: string, options: object): { header: string } };
+  client: { header(url: string | URL, method: string, options: object): { header: string } };
   server: { authenticate(request: object, credentials: () => Promise<object>, options?: object): Promise<unknown> };
 };
 
@@ -28,7 +27,7 @@ test('verifies requests signed by @hapi/hawk, and rejects altered ones', () =>
       fc.option(word, { nil: undefined }),
       (ext, path, method, app) => {
         const resource = path.startsWith('/') ? path : `/${path}`;
-        const url = `http://example.org:8000${resource}`;
+        const url = new URL(`http://example.org:8000${resource}`);
         const { header } = hapiHawk.client.header(url, method, {
           credentials: CREDENTIALS,
           ext,
@@ -38,7 +37,7 @@ test('verifies requests signed by @hapi/hawk, and rejects altered ones', () =>
         if (parsed === undefined) throw new Error(header);
         const signed = {
           method,
-          resource: parse(url).path ?? '',
+          resource: url.pathname,
           host: 'example.org',
           port: 8000,
         };

@@ -35,6 +35,8 @@ const PROGRAM = join(process.cwd(), 'app/services/webhead/stretcher/main.ts');
 let stretcherProcess: StretcherProcess;
 let stretcher: Stretcher;
 beforeAll(async () => {
+  // Otherwise the process logs to the test run's output.
+  process.env['LOGS_DIRECTORY'] = tempDir();
   stretcherProcess = await startStretcher({
     program: PROGRAM,
     threads: 1,
