@@ -30,12 +30,9 @@ const ELSEWHERE = {
 };
 
 const folder = temporaryFolder();
-/** Stops the CDK CLI from sending telemetry and from requesting credentials from instance metadata. */
 const cdkEnvironment = (root: string) => ({
   PATH: `${root}/node_modules/.bin:${process.env['PATH']}`,
   HOME: folder.path,
-  CDK_DISABLE_CLI_TELEMETRY: 'true',
-  AWS_EC2_METADATA_DISABLED: 'true',
   NODE_COMPILE_CACHE: join(root, '.build/compile-cache'),
 });
 let here: string;

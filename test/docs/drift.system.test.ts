@@ -2,7 +2,6 @@
 
 import { execFile } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { App, CfnResource, Stack } from 'aws-cdk-lib';
@@ -67,12 +66,7 @@ function detectDrift(TARGET: string): Promise<{ status: number; annotations: unk
   const env = {
     ...sandboxEnvironment(process.env),
     ...api.env,
-    AWS_CONFIG_FILE: devNull,
-    AWS_SHARED_CREDENTIALS_FILE: devNull,
-    AWS_EC2_METADATA_DISABLED: 'true',
     CDK_HOME: folder,
-    CDK_DISABLE_CLI_TELEMETRY: 'true',
-    CDK_DISABLE_VERSION_CHECK: 'true',
     npm_config_offline: 'true',
     CI: 'true',
     RUNNER_TEMP: folder,

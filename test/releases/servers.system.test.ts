@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { openBoxMysql } from '../../app/box/mysql/open.ts';
 import { findMysqld } from '../../cli/mysql/mysqld.ts';
 import type { TestBox } from '../../tools/rigs/box.ts';
+import { installEnvironment } from '../../tools/test-environment.ts';
 import { releasesWith, securityOf, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';
 import { expectSecurity } from './security.ts';
@@ -24,7 +25,9 @@ describe.each(FIXTURES)('the $store data of $release', ({ store, release }) => {
     data = await copyData(release, store);
     const dump = JSON.parse(readFileSync(join(data.folder, '../dump.json'), 'utf8'));
     if (store === 'mysql') {
-      const { connection, close } = await openBoxMysql(data.folder, { mysqld: await findMysqld() });
+      const { connection, close } = await openBoxMysql(data.folder, {
+        mysqld: await findMysqld({ environment: installEnvironment() }),
+      });
       await loadMysql(connection.database, dump).finally(close);
     }
     box = await startOn(data, ['--store', store]);

@@ -3,6 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { installEnvironment } from '../../tools/test-environment.ts';
 
 const PACKAGES = ['actionlint=1.7.12', 'shellcheck=0.11.0'];
 const FOLDER = resolve('.cache', PACKAGES.join('-').replaceAll('=', '-'));
@@ -17,6 +18,7 @@ export function installActionlint(): void {
   const source = ['--override-channels', '--channel', 'conda-forge', ...PACKAGES];
   try {
     execFileSync('micromamba', ['create', '--quiet', '--yes', '--prefix', prefix, ...source], {
+      env: installEnvironment(),
       timeout: INSTALL_TIMEOUT_MS,
     });
     renameSync(prefix, FOLDER);

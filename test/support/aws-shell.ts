@@ -6,6 +6,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { installEnvironment } from '../../tools/test-environment.ts';
 
 /** AWS CLI v1 accepts the same commands as v2, which is not on PyPI. */
 const AWS_VERSION = '1.46.3';
@@ -44,7 +45,9 @@ export interface AwsShell {
 export async function installAwsCli(): Promise<string> {
   const folder = join(process.cwd(), '.cache', `awscli-${AWS_VERSION}`);
   await waitForInstall(
-    spawn('python3', [join(process.cwd(), 'tools/moto/python_environment.py'), folder, `awscli==${AWS_VERSION}`]),
+    spawn('python3', [join(process.cwd(), 'tools/moto/python_environment.py'), folder, `awscli==${AWS_VERSION}`], {
+      env: installEnvironment(),
+    }),
   );
   return folder;
 }

@@ -5,7 +5,7 @@
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { devNull, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type AssembledStack, asObject } from '../../cli/topology/assembly.ts';
 import { instanceGroups } from '../../cli/topology/instance-groups.ts';
@@ -81,13 +81,8 @@ export async function startStandInAccount(environment: Environment) {
   const api = await startAwsApi(moto, operations, await addOperator(emulator, environment, operations));
   const env = {
     ...api.env,
-    AWS_CONFIG_FILE: devNull,
-    AWS_SHARED_CREDENTIALS_FILE: devNull,
     // The CDK CLI caches the account of each access key here.
     CDK_HOME: mkdtempSync(join(tmpdir(), 'cdk-home-')),
-    CDK_DISABLE_CLI_TELEMETRY: 'true',
-    CDK_DISABLE_VERSION_CHECK: 'true',
-    no_proxy: '127.0.0.1',
   };
   return {
     ...emulator,

@@ -7,10 +7,15 @@ import { rmSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import fc from 'fast-check';
 import { ModuleMocker } from 'jest-mock';
+import { setEnvironment, testEnvironment } from '../../tools/test-environment.ts';
+import { isolateChildProcesses } from './isolate-children.ts';
 import { SEED } from './seed.ts';
 import { TEMP_DIRS } from './temp-dir.ts';
 
 fc.configureGlobal({ seed: SEED });
+// The global setup has done this already, but Jest then gives its workers FORCE_COLOR.
+setEnvironment(testEnvironment(process.env));
+isolateChildProcesses();
 
 export default class WorkerEnvironment {
   readonly global = globalThis;
@@ -31,8 +36,7 @@ export default class WorkerEnvironment {
     flushCompileCache();
     globalThis.console = this.#console;
     process.exit = this.#exit;
-    for (const name of Object.keys(process.env)) if (!(name in this.#variables)) delete process.env[name];
-    Object.assign(process.env, this.#variables);
+    setEnvironment(this.#variables);
     for (const symbol of Object.getOwnPropertySymbols(globalThis)) {
       // Jest stores per-file state under symbols. Undici's global agent must outlive the file.
       const isOfFile = !this.#symbols.has(symbol) && !Symbol.keyFor(symbol)?.startsWith('undici.');

@@ -6,6 +6,7 @@ import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import * as z from 'zod';
+import { installEnvironment } from '../test-environment.ts';
 
 // A hand-written stub would only confirm our own assumptions about AWS. Moto parses real SDK requests, keeps state
 // between calls, rejects invalid requests, and is checked against AWS by many users. Its gaps are documented in the
@@ -78,7 +79,7 @@ export async function startMoto({ accountId, managedPolicies = false }: MotoOpti
   const venvDirectory = join(process.cwd(), '.cache', `moto-${MOTO_VERSION}`);
   const child = spawn('python3', [join(process.cwd(), 'tools/moto/server.py'), venvDirectory, MOTO_VERSION], {
     env: {
-      ...withoutAwsSettings(process.env),
+      ...withoutAwsSettings(installEnvironment()),
       MOTO_ACCOUNT_ID: accountId ?? process.env['MOTO_ACCOUNT_ID'] ?? ACCOUNT_ID,
       MOTO_IAM_LOAD_MANAGED_POLICIES: String(managedPolicies),
     },

@@ -17,6 +17,7 @@ import { ensureRole, MYSQL_ROLES, type MysqlRole } from '../../app/storage/mysql
 import { MYSQL_DEFAULTS } from '../../app/storage/settings.ts';
 import type { SqlConnection } from '../../app/storage/sql/dialect/dialect.ts';
 import { findMysqld } from '../../cli/mysql/mysqld.ts';
+import { installEnvironment } from '../test-environment.ts';
 
 const LOG_CHARACTERS_MAX = 4000;
 const USERS = [...MYSQL_ROLES, 'operator'] as const;
@@ -58,7 +59,7 @@ interface ServerOptions {
 /** The server exits with this process, even if `stop` is never called. */
 export async function startMysqlServer(options: ServerOptions = {}): Promise<MysqlServer> {
   const { parent = tmpdir(), variables = {}, migrate = true } = options;
-  const mysqld = await findMysqld();
+  const mysqld = await findMysqld({ environment: installEnvironment() });
   const { ca, logins } = options.credentials ?? createCredentials(await createCa('picl-idp test MySQL', Date.now()));
   const folder = await mkdtemp(join(parent, 'picl-idp-mysql-'));
   const secretFile = (user: User) => join(folder, `${user}.json`);

@@ -9,6 +9,7 @@ import { LOG_FOLDERS, type LogFolders } from '../../app/host/log-agent/folders.t
 import { prepareLogAgent } from '../../app/host/log-agent/prepare.ts';
 import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import type { Log } from '../../app/platform/log.ts';
+import { installEnvironment } from '../test-environment.ts';
 import { until } from '../waiting.ts';
 import { envelopeOf, type RelpServer, startRelpServer } from './relp-server.ts';
 import { readUnit } from './unit-file.ts';
@@ -37,7 +38,7 @@ export const PROGRAM_ENVIRONMENT = { PATH: process.env['PATH'], LD_LIBRARY_PATH:
 
 /** Unpacks the programs, unless an earlier test has. */
 export async function unpackPrograms(): Promise<void> {
-  await run('tools/unpack-log-agent.sh');
+  await run('tools/unpack-log-agent.sh', { env: installEnvironment() });
 }
 
 /** Creates an instance's log directories under a test directory. */

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { writeSecretFile } from '../../../app/platform/secret-file.ts';
 import { readPairSecrets, readSecret } from '../../../app/platform/secrets.ts';
+import { setEnvironment } from '../../../tools/test-environment.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const KEY = 'ab'.repeat(32);
@@ -38,7 +39,7 @@ describe('a Secrets Manager secret', () => {
     });
   });
   afterEach(async () => {
-    process.env = { ...environment };
+    setEnvironment(environment);
     endpoint.closeAllConnections();
     await new Promise((resolve) => endpoint.close(resolve));
   });

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
@@ -98,7 +97,6 @@ beforeAll(async () => {
   Object.assign(process.env, moto.environment, {
     AWS_ENDPOINT_URL_BACKUP: url,
     AWS_ENDPOINT_URL_STS: url,
-    AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: credentialsFile,
   });
 }, MOTO_START_TIMEOUT_MS);

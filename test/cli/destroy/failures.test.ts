@@ -16,9 +16,6 @@ beforeAll(() => {
   Object.assign(process.env, {
     AWS_ACCESS_KEY_ID: 'any',
     AWS_SECRET_ACCESS_KEY: 'any',
-    AWS_SESSION_TOKEN: '',
-    AWS_PROFILE: '',
-    AWS_EC2_METADATA_DISABLED: 'true',
   });
   assembly = writeAssembly('123456789012', SMALL);
   stacks = stacksOf(readAssembly(assembly.folder), 'small');

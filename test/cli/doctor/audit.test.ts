@@ -40,7 +40,6 @@ beforeAll(async () => {
     AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     AWS_ACCESS_KEY_ID: 'stub',
     AWS_SECRET_ACCESS_KEY: 'stub',
-    AWS_EC2_METADATA_DISABLED: 'true',
   });
 });
 afterAll(() => server.close().closeAllConnections());

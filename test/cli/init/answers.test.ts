@@ -91,9 +91,6 @@ beforeAll(async () => {
     AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     AWS_ACCESS_KEY_ID: 'stub',
     AWS_SECRET_ACCESS_KEY: 'stub',
-    AWS_EC2_METADATA_DISABLED: 'true',
-    AWS_PROFILE: '',
-    AWS_REGION: '',
   });
 });
 beforeEach(() => {

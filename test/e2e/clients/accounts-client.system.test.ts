@@ -14,6 +14,7 @@ import { deriveTokenKeys } from '../../../app/client/onepw.ts';
 import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { openVerifier } from '../../../tools/rigs/browserid-library.ts';
+import { installEnvironment } from '../../../tools/test-environment.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 
 const PASSWORD = 'pässwörd of our own client';
@@ -279,7 +280,9 @@ describe('a certificate, checked by the verifier that relying services use,', ()
 async function runPyfxa(version: string, script: string, args: readonly string[]): Promise<string> {
   const run = promisify(execFile);
   const folder = `.cache/pyfxa-${version}`;
-  await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${version}`]);
+  await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${version}`], {
+    env: installEnvironment(),
+  });
   return (await run(`${folder}/bin/python`, [`test/e2e/clients/${script}`, box.accountsUrl, ...args])).stdout.trim();
 }
 

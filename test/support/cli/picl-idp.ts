@@ -23,12 +23,11 @@ export function piclIdp(
   program = 'cli/picl-idp.ts',
 ): Promise<CliResult> {
   const own = Object.entries(process.env).filter(([name]) => !name.startsWith('AWS_'));
-  const nowhere = { AWS_EC2_METADATA_DISABLED: 'true', AWS_PROFILE: '' };
   return new Promise((resolve) => {
     execFile(
       process.execPath,
       ['--disable-warning=ExperimentalWarning', FIXTURE_REGIONS, program, ...parameters],
-      { env: { ...Object.fromEntries(own), ...nowhere, ...environment } },
+      { env: { ...Object.fromEntries(own), ...environment } },
       (error, stdout, stderr) => resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     );
   });

@@ -70,7 +70,6 @@ export async function startSsmAccount(account: string, cleanup: AsyncDisposableS
     AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     AWS_ACCESS_KEY_ID: 'test',
     AWS_SECRET_ACCESS_KEY: 'test',
-    AWS_EC2_METADATA_DISABLED: 'true',
     PATH: [resolve('test/cli/mysql/support'), dirname(process.execPath), process.env['PATH']].join(delimiter),
   };
   Object.assign(process.env, env);

@@ -8,6 +8,7 @@ import { cpSync, readFileSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Preferences } from '../../../app/platform/firefox-preferences.ts';
+import { installEnvironment } from '../../../tools/test-environment.ts';
 import { until } from '../../../tools/waiting.ts';
 import { createPrivateNetwork } from '../private-network.ts';
 import { tempDir } from '../temp-dir.ts';
@@ -33,7 +34,7 @@ export interface DockerHost extends AsyncDisposable {
 }
 
 export async function startDockerHost(engineVersion: 20 | 26): Promise<DockerHost> {
-  await promisify(execFile)('tools/unpack-docker.sh');
+  await promisify(execFile)('tools/unpack-docker.sh', { env: installEnvironment() });
   const folder = tempDir();
   const home = join(folder, 'root');
   installPrograms(folder, engineVersion);

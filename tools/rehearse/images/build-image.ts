@@ -8,6 +8,7 @@
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { installEnvironment } from '../../test-environment.ts';
 import { type Base, baseCommand, copyHostSettings, REMOVE_HOST_SETTINGS } from './base.ts';
 import type { HostSettings } from './host-settings.ts';
 import { addCacheEntry, cachedRootPath, findInCache, touchCacheEntry } from './image-cache.ts';
@@ -115,7 +116,7 @@ async function bootstrapDebian(context: BuildContext, base: Base, root: string):
   await runBuildCommand({
     label,
     command: [...KILL_WITH_PARENT, ...baseCommand(base, root)],
-    environment: process.env,
+    environment: installEnvironment(),
     secondsMax: COMMAND_TIMEOUT_SECONDS,
     log,
   });

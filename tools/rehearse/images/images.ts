@@ -5,6 +5,7 @@
 
 import { resolve } from 'node:path';
 import type { AssembledStack } from '../../../cli/topology/assembly.ts';
+import { installEnvironment } from '../../test-environment.ts';
 import { CONTAINER_BASE, VM_BASE } from './base.ts';
 import { buildImage, type ImageBuild, imageHash } from './build-image.ts';
 import { readHostSettings } from './host-settings.ts';
@@ -39,7 +40,7 @@ export async function prepareImages(
   const uncachedPlans = plans.filter(({ hash }) => !touchCacheEntry(folder, hash));
   if (uncachedPlans.length > 0) {
     const buildMissing = async () => {
-      const context = { ...options, folder, host: readHostSettings(process.env), buildsByHash: new Map() };
+      const context = { ...options, folder, host: readHostSettings(installEnvironment()), buildsByHash: new Map() };
       // Wait for every build to settle before releasing the lock.
       const results = await Promise.allSettled(uncachedPlans.map((plan) => buildImage(context, plan)));
       for (const result of results) if (result.status === 'rejected') throw result.reason;

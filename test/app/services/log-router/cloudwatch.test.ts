@@ -5,7 +5,6 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openCloudWatch } from '../../../../app/services/log-router/metrics/cloudwatch.ts';
 
-const before = { ...process.env };
 const bodies: unknown[] = [];
 const server = createServer(async (request, response) => {
   const chunks: Buffer[] = [];
@@ -20,12 +19,10 @@ beforeAll(async () => {
     AWS_ENDPOINT_URL_CLOUDWATCH: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     AWS_ACCESS_KEY_ID: 'test',
     AWS_SECRET_ACCESS_KEY: 'test',
-    AWS_EC2_METADATA_DISABLED: 'true',
   });
 });
 
 afterAll(() => {
-  process.env = before;
   server.close();
   server.closeAllConnections();
 });

@@ -27,7 +27,6 @@ const server = createServer(async (request, response) => {
   else if (error === undefined) response.end(JSON.stringify(SUCCESS));
   else response.writeHead(400).end(JSON.stringify({ __type: error, message: 'as SSM says' }));
 });
-const formerEnvironment = { ...process.env };
 
 beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -35,13 +34,10 @@ beforeAll(async () => {
     AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     AWS_ACCESS_KEY_ID: 'test',
     AWS_SECRET_ACCESS_KEY: 'test',
-    AWS_PROFILE: '',
     AWS_MAX_ATTEMPTS: '1',
-    AWS_EC2_METADATA_DISABLED: 'true',
   });
 });
 afterAll(() => {
-  process.env = formerEnvironment;
   server.close().closeAllConnections();
 });
 

@@ -23,9 +23,6 @@ const ENV = {
     .join(delimiter),
   npm_config_prefer_offline: 'true',
   npm_config_audit: 'false',
-  AWS_EC2_METADATA_DISABLED: 'true',
-  CDK_DISABLE_CLI_TELEMETRY: 'true',
-  CDK_DISABLE_VERSION_CHECK: 'true',
 };
 
 /** Returns a function that runs a command in `cwd` and resolves to its stdout. */

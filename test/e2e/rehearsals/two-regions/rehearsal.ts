@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Status } from '../../../../tools/rehearse/console/protocol.ts';
+import { installEnvironment } from '../../../../tools/test-environment.ts';
 
 /** Includes building the images for the first time. */
 export const START_TIMEOUT_MS = 1_500_000;
@@ -88,7 +89,11 @@ export async function startRehearsal(
   const synthesized = await runNode(synth, { env, cwd });
   if (synthesized.code !== 0) throw new Error(synthesized.stderr);
   const start = [...COMMAND, '--environment', environment, '--assembly', assembly, ...options];
-  const child = spawn(process.execPath, start, { env, cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, start, {
+    env: installEnvironment(env),
+    cwd,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk: Buffer) => {
