@@ -3,7 +3,7 @@
 import './cli/release/esbuild-without-thread.ts';
 import { join } from 'node:path';
 import { buildArgv } from 'jest';
-import { LANES, testMatchOf } from './tools/test-lanes.ts';
+import { LANES, namesOtherLane, testMatchOf } from './tools/test-lanes.ts';
 
 // Tests spawn hundreds of processes, which would otherwise spend half of their startup time recompiling the same code.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '.build/compile-cache');
@@ -13,7 +13,9 @@ export default async () => {
   const { _: paths, testPathPatterns = [], runTestsByPath } = await buildArgv();
   const patterns = [...paths, ...testPathPatterns].map(String);
   const testMatch = runTestsByPath ? ['**/*.test.ts'] : testMatchOf(lane, patterns);
-  return { ...COMMON, testMatch, maxWorkers: LANES[lane].workers };
+  // A test of another lane, or one with many more generated cases, may take an hour.
+  const areTestsShort = lane === 'plain' && !namesOtherLane(patterns) && !process.env.FUZZ_CASES;
+  return { ...COMMON, ...(areTestsShort ? STUCK_FILE_CHECK : {}), testMatch, maxWorkers: LANES[lane].workers };
 };
 
 const COMMON = {
@@ -30,4 +32,11 @@ const COMMON = {
   testTimeout: 120_000,
   // Jest's 500 ms is too short for a worker with a large heap on a loaded host. A leaked handle is still reported.
   workerGracefulExitTimeout: 10_000,
+};
+
+const STUCK_FILE_CHECK = {
+  // Longer than a hook and a test that both time out, which Jest reports in more detail.
+  reporters: [...COMMON.reporters, ['<rootDir>/test/support/stuck-file-reporter.ts', { timeoutMs: 300_000 }]],
+  // With any limit, Jest uses a worker even for a single file, which then cannot block the reporter.
+  workerIdleMemoryLimit: '8GB',
 };

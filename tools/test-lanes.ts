@@ -42,10 +42,15 @@ export const LANES: Readonly<Record<Lane, LaneDescription>> = {
   drill: { command: 'npm run test:drill', files: ['**/*.drill.test.ts'], workers: '1' },
 };
 
+/** Whether a path pattern has the suffix of a lane other than `plain`. */
+export function namesOtherLane(patterns: readonly string[]): boolean {
+  return patterns.some((pattern) => /\.(system|ring|rehearsal|drill)\b/.test(pattern));
+}
+
 /** Returns Jest's `testMatch` for a lane's command. @param patterns the path patterns on the command line */
 export function testMatchOf(lane: Lane, patterns: readonly string[]): readonly string[] {
   // A directory pattern must not pull in other lanes, which may need a six-node Cassandra cluster.
-  if (patterns.some((pattern) => /\.(system|ring|rehearsal|drill)\b/.test(pattern))) return ['**/*.test.ts'];
+  if (namesOtherLane(patterns)) return ['**/*.test.ts'];
   const omitted = lane === 'plain' && patterns.length === 0 ? Object.values(NOT_QUICK).flat() : [];
   return [...LANES[lane].files, ...omitted.map((glob) => `!**/${glob}`)];
 }
