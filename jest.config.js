@@ -23,6 +23,7 @@ const COMMON = {
   moduleFileExtensions: ['ts', 'js', 'cjs', 'mjs', 'json'],
   runtime: '<rootDir>/test/support/worker-runtime.ts',
   testEnvironment: '<rootDir>/test/support/worker-environment.ts',
+  setupFilesAfterEnv: ['<rootDir>/test/support/equality.ts'],
   transform: { '^.+\\.ts$': '<rootDir>/test/support/esbuild-transform.cjs' },
   moduleNameMapper: { '^(?:\\.\\./)+libs/(?:all|minimal)$': '<rootDir>/tools/rigs/browserid-crypto-libs.cjs' },
   testSequencer: '<rootDir>/test/support/longest-first.ts',
