@@ -11,6 +11,7 @@ packages=(
   firefox-esr # end-to-end sign-in and sync tests
   iproute2 # network namespaces for Cassandra nodes and for tests that bind the HTTP ports
   iptables # Docker publishes ports with it
+  locales # the quick tests run in German
   maven # downloads Cassandra, which Debian does not package
   nginx # the container is tested behind an existing proxy
   ntfs-3g # backups are tested on a file system without Unix modes

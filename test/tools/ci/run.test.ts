@@ -59,6 +59,7 @@ beforeEach(() => {
   folder = tempDir();
   for (const path of ['.ci', 'tools/ci']) cpSync(path, join(folder, path), { recursive: true });
   write('tools/install-test-packages.sh', 'echo "packages $*" >> calls; [ "$FAILING" != packages ]\n');
+  write('tools/ci/as-user.sh', 'echo "as user: $*" >> calls; exec "$@"\n');
   write('stubs/npm', NPM);
   write('.gitignore', 'calls\n');
   write('test/example.test.ts');
@@ -83,6 +84,11 @@ describe('.ci/run', () => {
     ],
   ])('with the arguments %j runs %j', (parameters, parts) => {
     expect(run(parameters)).toMatchObject({ status: 0, parts });
+  });
+
+  test('runs only the quick tests as an ordinary user', () => {
+    const asUser = run([]).calls.filter((call) => call.startsWith('as user'));
+    expect(asUser).toEqual(['as user: npm run --silent test:part -- plain']);
   });
 
   test('runs each part once even after a failure, prints their times and failed tests, and fails', () => {
