@@ -2,6 +2,7 @@
 
 import { existsSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { mock } from 'node:test';
 import { beforeEach, expect, jest, test } from '@jest/globals';
 import { Command } from 'commander';
 import { currentContentHashes } from '../../../cli/images/current-images.ts';
@@ -42,9 +43,12 @@ test('an environment whose image is current needs one bake after a patch', async
 });
 
 test('a patch after a reverted one reuses neither of its images', async () => {
+  using timers = mock.timers;
+  timers.enable({ apis: ['Date'] });
   await patch();
   const reverted = currentContentHashes(root);
   rmSync(FILE);
+  timers.tick(1);
   await patch();
   const { service, ring } = currentContentHashes(root);
   expect(service).not.toBe(reverted.service);

@@ -54,7 +54,8 @@ describe('the uid-to-email index', () => {
   /** Simulates the expiry of a pending entry. */
   async function expireEntry({ uid }: SealedAccountRecord): Promise<void> {
     const [row] = await cluster.client.read(STATEMENTS.readEmailEntry, [uid]);
-    const timestamp = cluster.client.timestamp(Number(row?.['written_at']));
+    // An expired cell is a tombstone with the cell's own timestamp.
+    const timestamp = Number(row?.['written_at']);
     await cluster.client.write('DELETE FROM picl.account_emails USING TIMESTAMP ? WHERE uid = ?', [timestamp, uid]);
   }
 
