@@ -30,7 +30,8 @@ renameSync(partFile, bundle);
 
 // Node can hang on exit while V8's Maglev compiler waits for memory: https://github.com/nodejs/node/issues/54918
 const { status, signal, error } = spawnSync(process.execPath, ['--no-maglev', bundle, ...args], {
-  env: { NODE_COMPILE_CACHE: resolve('.build/compile-cache'), ...process.env },
+  // The CDK sorts tags and dependencies by the rules of the user's language, which would change the templates.
+  env: { NODE_COMPILE_CACHE: resolve('.build/compile-cache'), ...process.env, LC_ALL: 'C' },
   stdio: 'inherit',
   timeout: TIMEOUT_MS,
   killSignal: 'SIGKILL',

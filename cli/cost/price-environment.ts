@@ -310,7 +310,7 @@ function isSigningKey({ resource }: StackResource): boolean {
 
 function findUnpricedTypes(resources: readonly StackResource[]): Pick<EnvironmentCost, 'notPriced' | 'unknown'> {
   const resourcesByType = Map.groupBy(resources, ({ resource }) => resource.Type);
-  const types = [...resourcesByType.entries()].sort(([left], [right]) => left.localeCompare(right));
+  const types = [...resourcesByType.entries()].sort(([left], [right]) => left.localeCompare(right, 'en'));
   return {
     notPriced: types.flatMap(([type, { length: count }]) => {
       const reason = NOT_PRICED[type];

@@ -64,7 +64,8 @@ function write(program: string, folder: string, contentHash: string): void {
   removeLeftOver();
   const writing = mkdtempSync(join(FOLDER, 'writing-'));
   execFileSync(process.execPath, [program, writing, contentHash], {
-    env: { ...process.env, NODE_OPTIONS: '' },
+    // As in bin/launch.cjs.
+    env: { ...process.env, LC_ALL: 'C' },
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   try {
