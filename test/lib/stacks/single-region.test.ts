@@ -12,6 +12,7 @@ import { generateDocuments } from '../../../tools/docs/documents.ts';
 import { reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
 import { expectSoundPlan } from '../../cli/review/support/sound-plan.ts';
 import { single } from '../../fixtures/regions/single.ts';
+import { stackWith } from '../../support/stack-with.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 
@@ -80,6 +81,15 @@ describe.each([
   test('deploys each stack after what it needs', () => {
     expectSoundPlan([], after);
     expectSoundPlan(before, after);
+  });
+
+  test('deletes an obsolete stack before the export that it imports', () => {
+    const outputs = { Id: { Value: 'id', Export: { Name: 'obsolete:id' } } };
+    const route = { Type: 'AWS::EC2::Route', Properties: { RouteTableId: { 'Fn::ImportValue': 'obsolete:id' } } };
+    const account = after[0]?.account ?? '';
+    const exporter = stackWith(`${name}-us-east-1-exporter`, {}, { account, outputs });
+    const importer = stackWith(`${name}-us-east-1-importer`, { Route: route }, { account });
+    expect(expectSoundPlan([...after, exporter, importer], after)).toEqual([importer.name, exporter.name]);
   });
 
   test('keeps the logical id of every resource, and replaces none that holds state', () => {

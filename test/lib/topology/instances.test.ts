@@ -254,10 +254,11 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   });
 
   test('each Cassandra group has at most one instance in one zone, and starts empty', () => {
-    const ring = machines.filter(({ role }) => role === 'ring-node');
-    for (const { machinesMin, machinesMax, subnets } of ring) {
-      expect({ machinesMin, machinesMax, zones: subnets.length }).toEqual({ machinesMin: 0, machinesMax: 1, zones: 1 });
-    }
+    const nodeCounts: Readonly<Record<string, number>> = { dev: 0, loadtest: 6, prod: 7 };
+    const groups = machines
+      .filter(({ role }) => role === 'ring-node')
+      .map(({ machinesMin, machinesMax, subnets }) => ({ machinesMin, machinesMax, zones: subnets.length }));
+    expect(groups).toEqual(Array(nodeCounts[environment]).fill({ machinesMin: 0, machinesMax: 1, zones: 1 }));
   });
 });
 

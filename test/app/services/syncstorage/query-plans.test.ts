@@ -22,7 +22,8 @@ test.each(['newest', 'oldest', 'index'])('sort=%s reads each page from an index 
   const payload = 'x'.repeat(200_000);
   await send('POST', '/storage/tabs', { body: ['a', 'b', 'c', 'd'].map((id) => ({ id, payload })) });
   const { headers } = await send('GET', `/storage/tabs?full=1&newer=0&sort=${order}&limit=3`);
-  expect(headers['x-weave-next-offset']).toBeDefined();
+  const [, lastId] = JSON.parse(Buffer.from(String(headers['x-weave-next-offset']), 'base64url').toString());
+  expect(lastId).toBe(order === 'oldest' ? 'c' : 'b');
   expect(queries).toHaveLength(2);
   const plans = queries.flatMap((sql) =>
     prepare(`EXPLAIN QUERY PLAN ${sql}`)

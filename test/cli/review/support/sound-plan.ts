@@ -13,8 +13,11 @@ type Account = Map<string, References>;
 
 const DEPLOY = 'npx cdk deploy --exclusively ';
 
-/** @param after the stacks of one environment. */
-export function expectSoundPlan(before: Stacks, after: Stacks): void {
+/**
+ * @param after the stacks of one environment.
+ * @returns the names of the deleted stacks, in order.
+ */
+export function expectSoundPlan(before: Stacks, after: Stacks): readonly string[] {
   const context = {
     comparison: compareStacks({ before, after }),
     sources: NO_SOURCES,
@@ -22,6 +25,7 @@ export function expectSoundPlan(before: Stacks, after: Stacks): void {
     base: BASE,
   };
   const account = new Map(readReferences(before));
+  const deleted: string[] = [];
   for (const { commands, action } of deploySteps(after[0]?.environment ?? '', context)) {
     const selected = commands.flatMap((command) => selectedBy(command, after));
     if (action.kind === 'deploy') expect(namesOf(selected)).toEqual(namesOf(action.stacks));
@@ -29,10 +33,12 @@ export function expectSoundPlan(before: Stacks, after: Stacks): void {
     for (const name of commands.flatMap((command) => / delete-stack .* (\S+)$/.exec(command)?.[1] ?? [])) {
       expect(account.delete(name)).toBe(true);
       expect(brokenImports(account)).toEqual([]);
+      deleted.push(name);
     }
   }
   expect([...account.keys()].sort()).toEqual(namesOf(after));
   expect(namesOf(after.filter((stack) => !isSameStack(account.get(stack.name)?.stack, stack)))).toEqual([]);
+  return deleted;
 }
 
 /** Deploys dependencies first, like the CDK CLI. */

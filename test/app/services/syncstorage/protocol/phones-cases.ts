@@ -96,7 +96,9 @@ export function phonesCases(open: OpenService): void {
     const { max_post_records: records = 0, max_post_bytes: bytes = 0 } = limits;
     const payload = 'x'.repeat(Math.floor(bytes / records));
     const body = Array.from({ length: records }, (_, index) => ({ id: `record${index}`, payload }));
-    expect((await send('POST', '/storage/history?batch=true&commit=true', { body })).json).toMatchObject({
+    expect((await send('POST', '/storage/history?batch=true&commit=true', { body })).json).toEqual({
+      modified: 1_700_000_000,
+      success: body.map(({ id }) => id),
       failed: {},
     });
   });
