@@ -61,6 +61,23 @@ describe('a request is rejected with 401', () => {
       'is for http',
     ],
     ["with another user's token", authorizationOf(tokenOf({ uid: 8 }), SIGNED), 'another user'],
+    ['with the token of a lower uid', authorizationOf(tokenOf({ uid: 6 }), SIGNED), 'another user'],
+    ['with a uid that is a string', authorizationOf(tokenOf({ uid: '7' }), SIGNED), 'names no user'],
+    [
+      'with a token without an expiry',
+      authorizationOf(tokenOf({ uid: 7, expires: undefined }), SIGNED),
+      'names no user',
+    ],
+    [
+      "with a node that extends this node's URL",
+      authorizationOf(tokenOf({ uid: 7, node: `${NODE}0` }), SIGNED),
+      'is for http',
+    ],
+    [
+      "with another token's key",
+      authorizationOf({ ...token, key: tokenOf({ uid: 8 }).key }, SIGNED),
+      'the signature does not match',
+    ],
     ['with a token without a user', authorizationOf(tokenOf({}), SIGNED), 'names no user'],
     [
       'when another method was signed',
@@ -98,6 +115,37 @@ describe('a request is rejected with 401', () => {
   });
 });
 
+test.each([
+  ['its expiry', { expires: START / 1000 + 600 }],
+  ['ten minutes after its password history sign-in', { password_history_at: START }],
+  ['its expiry, even if its sign-in lasts longer', { expires: START / 1000 + 600, password_history_at: START + 1000 }],
+])('a cached token is accepted until %s', async (_name, claims) => {
+  const opened = open();
+  const authorization = authorizationOf(tokenOf({ uid: 7, ...claims }), SIGNED);
+  const statuses: number[] = [];
+  for (const elapsedMs of [0, 599_999, 600_000]) {
+    opened.clock.ms = START + elapsedMs;
+    statuses.push(await statusOf(opened, authorization));
+  }
+  expect(statuses).toEqual([200, 200, 401]);
+});
+
+test('a cached token still needs the signature of each request, including its query', async () => {
+  const opened = open();
+  const authorization = authorizationOf(tokenOf({ uid: 7 }), SIGNED);
+  expect([await statusOf(opened, authorization), await statusOf(opened, authorization, `${PATH}?a`)]).toEqual([
+    200, 401,
+  ]);
+});
+
+test.each(['GET', 'PUT', 'POST', 'DELETE'] as const)("a %s needs a token of the path's user", async (method) => {
+  const { app } = open();
+  const url = `/1.5/7/storage/tabs${method === 'POST' ? '' : '/a'}`;
+  const authorization = authorizationOf(tokenOf({ uid: 8 }), { method, resource: url });
+  for (const headers of [{}, { authorization }])
+    expect((await app.inject({ method, url, headers })).statusCode).toBe(401);
+});
+
 test('accepts tokens with a fractional expiry and extra fields', async () => {
   const token = tokenOf({ uid: 7, expires: START / 1000 + 0.5, fxa_uid: 'a', hashed_device_id: 'b', new: [1] });
   expect(await statusOf(open(), authorizationOf(token, SIGNED))).toBe(200);
@@ -114,6 +162,23 @@ describe('node secrets', () => {
     opened.secrets.push(OTHER_SECRET);
     for (const secret of [SECRET, OTHER_SECRET])
       expect(await statusOf(opened, authorizationOf(tokenOf({ uid: 7 }, secret), SIGNED))).toBe(200);
+  });
+
+  test('are reloaded for a token that none of them has signed', async () => {
+    const opened = open();
+    opened.secretsReader.renewed = async () => [{ node: NODE, secret: OTHER_SECRET }];
+    expect(await statusOf(opened, authorizationOf(tokenOf({ uid: 7 }, OTHER_SECRET), SIGNED))).toBe(200);
+  });
+
+  test('are valid only for their own address, also for a cached token', async () => {
+    const opened = open();
+    const authorization = authorizationOf(tokenOf({ uid: 7 }), SIGNED);
+    expect(await statusOf(opened, authorization)).toBe(200);
+    opened.secretsReader.current = async () => [
+      { node: NODE, secret: OTHER_SECRET },
+      { node: `${NODE}/1.5`, secret: SECRET },
+    ];
+    expect(await statusOf(opened, authorization)).toBe(401);
   });
 
   test('invalidate their tokens when removed, including cached tokens', async () => {

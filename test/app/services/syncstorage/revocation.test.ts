@@ -20,29 +20,34 @@ afterEach(() => service.close());
 
 const revokedUsers = () => createRevokedUsers(service.database, () => service.clock.ms / 10);
 
-test('a header with a payload hash is valid for that body only, and one without for any', async () => {
-  const { id, key } = tokenOf({ uid: 7 });
-  const resource = '/1.5/7/storage/forms/a';
-  const signed = '{"payload":"sïgned"}';
-  const put = async (payload: string, hash: string | undefined) => {
-    const artifacts = {
-      method: 'PUT',
-      resource,
-      host: 'storage.example.org',
-      port: 8000,
-      ts: START / 1000,
-      nonce: 'n',
-      hash,
+test.each([
+  ['PUT', '/1.5/7/storage/forms/a', '{"payload":"sïgned"}'],
+  ['POST', '/1.5/7/storage/forms', '[{"id":"a","payload":"sïgned"}]'],
+] as const)(
+  'a %s with a payload hash is valid for that body only, and one without for any',
+  async (method, resource, signed) => {
+    const { id, key } = tokenOf({ uid: 7 });
+    const other = signed.replace('sïgned', 'other');
+    const upload = async (payload: string, hash: string | undefined) => {
+      const artifacts = {
+        method,
+        resource,
+        host: 'storage.example.org',
+        port: 8000,
+        ts: START / 1000,
+        nonce: 'n',
+        hash,
+      };
+      const authorization = writeHawkHeader({ ...artifacts, id, mac: hawkMac(Buffer.from(key), artifacts) });
+      const headers = { authorization, 'content-type': 'application/json; charset=utf-8' };
+      return (await service.app.inject({ method, url: resource, headers, payload })).statusCode;
     };
-    const authorization = writeHawkHeader({ ...artifacts, id, mac: hawkMac(Buffer.from(key), artifacts) });
-    const headers = { authorization, 'content-type': 'application/json; charset=utf-8' };
-    return (await service.app.inject({ method: 'PUT', url: resource, headers, payload })).statusCode;
-  };
-  const hash = hawkPayloadHash('application/json', signed);
-  expect([await put(signed, hash), await put('{"payload":"other"}', hash)]).toEqual([200, 401]);
-  expect((await service.user(7)('GET', '/storage/forms/a')).json).toMatchObject({ payload: 'sïgned' });
-  expect(await put('{"payload":"other"}', undefined)).toBe(200);
-});
+    const hash = hawkPayloadHash('application/json', signed);
+    expect([await upload(signed, hash), await upload(other, hash)]).toEqual([200, 401]);
+    expect((await service.user(7)('GET', '/storage/forms/a')).json).toMatchObject({ payload: 'sïgned' });
+    expect(await upload(other, undefined)).toBe(200);
+  },
+);
 
 test.each(['cleaning up a deleted collection', 'filling its batch'])(
   'an upload stores nothing if its account is deleted while it pauses after %s',
@@ -97,10 +102,10 @@ test('a revocation frees the open batches of its uid, and is forgotten once no t
   revokedUsers().add([7]);
   while (service.clean());
   expect(service.database.prepare('SELECT uid FROM batches').all()).toEqual([{ uid: 8 }]);
-  service.clock.ms += 25 * 3_600_000;
+  service.clock.ms += 26 * 3_600_000;
   revokedUsers().add([8]);
   expect(revokedUsers().revokedAt(7)).toBe(START / 10);
-  service.clock.ms += 2 * 3_600_000;
+  service.clock.ms += 10;
   revokedUsers().add([9]);
   expect([7, 8, 9].map((uid) => revokedUsers().revokedAt(uid) > 0)).toEqual([false, true, true]);
 });
@@ -121,7 +126,10 @@ test.each([true, false])('a restore keeps later revocations if it keeps the acco
 test('a revocation time only rises, survives a restart, and is forgotten once no token can be left', () => {
   for (const time of [START, START - 1]) revokedUsers().revokeTokens(7, time);
   expect(revokedUsers().revokedBefore(7)).toBe(START);
-  service.clock.ms += 27 * 3_600_000;
+  service.clock.ms += 26 * 3_600_000;
+  revokedUsers().revokeTokens(8, service.clock.ms);
+  expect(revokedUsers().revokedBefore(7)).toBe(START);
+  service.clock.ms += 10;
   revokedUsers().revokeTokens(8, service.clock.ms);
   expect(revokedUsers().revokedBefore(7)).toBe(0);
 });

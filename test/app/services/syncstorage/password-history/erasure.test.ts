@@ -1,6 +1,7 @@
 /** Tests which events and starts of the storage service erase the password history, and which keep it. */
 
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { OPERATOR_VALID_AT } from '../../../../../app/domain/assignments/token-payload.ts';
 import { DAY_MS } from '../../../../../app/platform/durations.ts';
@@ -63,7 +64,36 @@ describe.each([
     await erase();
     expect(await ana.list()).toMatchObject({ keys: [], versions: [] });
     expect(await storedAfterCleanup(service)).toEqual(['of Ben']);
+
+    await ben.save('a', 'new');
+    expect(await ben.list()).toMatchObject({
+      isEnabled: true,
+      since: START,
+      versions: [{ payload: 'current of Ben' }, { payload: 'of Ben' }],
+    });
   });
+});
+
+test("an erasure covers all uids of the account, and keeps another user's pending wipe", async () => {
+  await historyUser(service, 9, 'ana').save('a', 'of the second uid', 'new');
+  await ben.device('DELETE', '/storage');
+  await ana.page('DELETE', HISTORY);
+  expect(await storedAfterCleanup(service)).toEqual(['current of Ben', 'of Ben']);
+});
+
+test("an operator's deletion of one login leaves no version", async () => {
+  await service.user(7, { valid_at: OPERATOR_VALID_AT })('DELETE', `${PASSWORDS}/a`);
+  expect(await storedAfterCleanup(service)).toEqual(['of Ben']);
+});
+
+test('a token without a key id erases nothing', async () => {
+  await service.user(7, { fxa_uid: 'ana' })('DELETE', `${PASSWORDS}/a`);
+  expect(await ana.payloads()).toEqual(['current', 'old']);
+});
+
+test('an upload of keys with a later key erases the earlier versions before any listing', async () => {
+  await historyUser(service, 7, 'ana', '2-a').saveKeys('new keys');
+  expect(await storedAfterCleanup(service)).toEqual(['keys', 'of Ben']);
 });
 
 test("the user's erasure is not undone by versions that are recorded before the cleanup", async () => {
@@ -150,6 +180,12 @@ describe('the off switch', () => {
     expect(await storedAfterCleanup(service)).toEqual([]);
   });
 
+  test('is forgotten with its own account only', async () => {
+    for (const user of [ana, ben]) await setEnabled(user, false);
+    await service.admin.forgetAccount?.('ana');
+    expect([await ana.list(), await ben.list()]).toMatchObject([{ isEnabled: true }, { isEnabled: false, since: NOW }]);
+  });
+
   test('can be turned back on, which erases nothing when repeated', async () => {
     await setEnabled(ana, false);
     service.clock.ms += 1000;
@@ -188,6 +224,25 @@ describe('a start', () => {
     service.clock.ms += 10;
     expect(await storedAfterCleanup(service)).toEqual([]);
   });
+
+  const touch = (name: string) => `UPDATE collections SET modified = modified + 1 WHERE uid = 7 AND name = '${name}'`;
+
+  test.each([
+    ['changed a login', touch('passwords'), ['of Ben', 'old', 'old keys']],
+    ['changed the keys, and then a login', `${touch('crypto')}; ${touch('passwords')}`, ['of Ben']],
+    ['deleted the collections', 'DELETE FROM collections WHERE uid = 7', ['of Ben']],
+  ])(
+    'after a release without the history has %s reports the gap, and erases what may be unwanted',
+    async (_name, sql, kept) => {
+      {
+        using earlierRelease = new DatabaseSync(join(folder.path, 'records.sqlite'));
+        earlierRelease.exec(sql);
+      }
+      await restart(30);
+      expect(await storedAfterCleanup(service)).toEqual(kept);
+      expect((await ben.list()).since).toBe(NOW);
+    },
+  );
 
   test('with more days does not claim versions that have expired', async () => {
     service.clock.ms = START + 31 * DAY_MS;

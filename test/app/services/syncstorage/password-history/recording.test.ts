@@ -71,6 +71,16 @@ test('new records, unchanged payloads, records with a ttl and other collections 
   expect(await storedAfterCleanup(service)).toEqual([]);
 });
 
+test('a wipe keeps no record that has a ttl or an empty payload', async () => {
+  await post([
+    { id: 'a', payload: 'brief', ttl: 60 },
+    { id: 'b', payload: '' },
+    { id: 'c', payload: 'kept' },
+  ]);
+  await ana.device('DELETE', PASSWORDS);
+  expect(await storedAfterCleanup(service)).toEqual(['kept']);
+});
+
 test("Thunderbird's passwords leave no version", async () => {
   await historyUser(service, 8, 'ana:thunderbird').save('a', 'old', 'new');
   expect(await storedAfterCleanup(service)).toEqual([]);
@@ -115,7 +125,9 @@ describe('expiry', () => {
     await ana.save('a', 'third');
     service.clock.ms = START + 30 * DAY_MS - 10;
     expect(await ana.list()).toMatchObject({ days: 30, since: START, versions: { length: 2 } });
-    service.clock.ms += 1000;
+    service.clock.ms += 10;
+    expect(await ana.payloads()).toEqual(['second']);
+    service.clock.ms += 990;
     expect(await ana.list()).toMatchObject({ since: START + 990, versions: [{ payload: 'second' }] });
     expect(await storedAfterCleanup(service)).toEqual(['second']);
   });
@@ -127,6 +139,17 @@ describe('expiry', () => {
     await ana.save('a', 'new');
     service.clock.ms += 30 * DAY_MS;
     expect(await storedAfterCleanup(service)).toEqual([]);
+  });
+
+  test("earlier keys expire after the days, although another user's version is as old", async () => {
+    const ben = historyUser(service, 8, 'ben');
+    await ben.save('a', 'of Ben');
+    for (const keys of ['old keys', 'new keys']) await ana.saveKeys(keys);
+    service.clock.ms += 30 * DAY_MS - 10;
+    await ben.save('a', 'new');
+    expect(await storedAfterCleanup(service)).toEqual(['of Ben', 'old keys']);
+    service.clock.ms += 10;
+    expect(await storedAfterCleanup(service)).toEqual(['of Ben']);
   });
 
   test('earlier keys stay as long as a version that may need them', async () => {
@@ -147,13 +170,17 @@ describe('the limits', () => {
     Number(service.database.prepare('SELECT total(length(payload)) AS n FROM passwordVersions').get()?.['n']) / MIB;
 
   test('beyond 10 MiB, the oldest versions go, and the history says how far it reaches', async () => {
+    const ben = historyUser(service, 8, 'ben');
+    await ben.save('a', 'of Ben', 'new');
+    for (const keys of ['old keys', 'new keys']) await ana.saveKeys(keys);
     for (const letter of 'abcdefghijklmno') {
       service.clock.ms += 1000;
       await ana.save('a', letter.repeat(MIB));
-      expect(storedMib()).toBeLessThanOrEqual(10);
+      expect(Math.round(storedMib())).toBeLessThanOrEqual(10);
     }
     expect((await ana.payloads()).map((payload) => payload[0]).join('')).toBe('nmlkjihgf');
-    expect((await ana.list()).since).toBe(START + 6010);
+    expect(await ana.list()).toMatchObject({ since: START + 6010, keys: ['old keys'] });
+    expect(await ben.list()).toMatchObject({ since: START, versions: [{ payload: 'of Ben' }] });
   });
 
   test('the cleaner evicts what a large wipe adds', async () => {
@@ -164,12 +191,16 @@ describe('the limits', () => {
   });
 
   test('the newest 50 keys are kept, unless they are oversized', async () => {
+    const ben = historyUser(service, 8, 'ben');
+    for (const keys of ['x'.repeat(8192), 'new']) await ben.saveKeys(keys);
+    await ana.save('a', 'old', 'new');
     await ana.saveKeys('x'.repeat(8193));
     await ana.saveKeys('keys 0');
     expect((await ana.list()).keys).toEqual([]);
     for (let number = 1; number <= 60; number += 1) await ana.saveKeys(`keys ${number}`);
     const { keys } = await ana.list();
     expect([keys.length, keys[0], keys.at(-1)]).toEqual([50, 'keys 59', 'keys 10']);
+    expect([await ana.payloads(), (await ben.list()).keys]).toEqual([['old'], ['x'.repeat(8192)]]);
   });
 
   test('versions do not count toward the quota', async () => {

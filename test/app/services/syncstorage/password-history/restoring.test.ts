@@ -31,6 +31,15 @@ test.each([
   expect(service.database.prepare(WRONG_SIZES).all()).toEqual([]);
 });
 
+test("a restore over a tombstone keeps other logins, and another user's login with the same id", async () => {
+  const ben = historyUser(service, 8, 'ben');
+  await ben.save('a', 'of Ben');
+  await ana.save('b', 'other');
+  await ana.page('POST', OVER_TOMBSTONES, { body });
+  expect((await ana.device('GET', PASSWORDS)).json).toEqual(['a', 'b']);
+  expect((await ben.device('GET', `${PASSWORDS}/a`)).json).toMatchObject({ payload: 'of Ben' });
+});
+
 test('another value of `replaces` gets 400', async () => {
   expect((await ana.page('POST', `${PASSWORDS}?replaces=all`, { body })).status).toBe(400);
 });

@@ -1,7 +1,7 @@
 /** Tests who may use the routes of the password history, and what they accept. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { HISTORY, type HistoryUser, historyUser, PASSWORDS } from '../support/password-history.ts';
+import { HISTORY, type HistoryUser, historyUser, PASSWORDS, storedAfterCleanup } from '../support/password-history.ts';
 import { openStorageService, START, type StorageService } from '../support/storage-service.ts';
 
 const META = '/storage/meta/global';
@@ -15,11 +15,13 @@ beforeEach(async () => {
 });
 afterEach(() => service.close());
 
-test.each([
+const HISTORY_REQUESTS = [
   ['GET', undefined],
   ['DELETE', undefined],
   ['PUT', { isEnabled: false }],
-] as const)("a device's token cannot %s the history", async (method, body) => {
+] as const;
+
+test.each(HISTORY_REQUESTS)("a device's token cannot %s the history", async (method, body) => {
   expect(await ana.device(method, HISTORY, { body })).toMatchObject({ status: 403, text: '0' });
   expect(await ana.list()).toMatchObject({ isEnabled: true, versions: [{ payload: 'old' }] });
 });
@@ -47,6 +49,13 @@ test.each([
   ['GET', '/storage/crypto'],
   ['GET', '/storage/meta/keys'],
   ['GET', '/storage/tabs/..%2Fpasswords'],
+  ['GET', '/info/collection_usage'],
+  ['GET', '/storage/passwords2'],
+  ['GET', '/storage/crypto/global'],
+  ['PUT', '/storage/crypto/keys'],
+  ['DELETE', '/storage/crypto/keys'],
+  ['POST', '/storage/bookmarks'],
+  ['POST', '/storage/meta'],
   ['POST', '/storage/crypto'],
   ['PUT', META],
   ['PUT', `${PASSWORDS}/a`],
@@ -69,12 +78,16 @@ test("the page's reads leave the lease alone", async () => {
   expect(lease()).toEqual(before);
 });
 
-test("a revoked token, another account's token and one without an account get no version", async () => {
-  expect((await historyUser(service, 7, 'ben').page('GET', HISTORY)).status).toBe(401);
-  expect((await service.user(7, { password_history_at: START })('GET', HISTORY)).status).toBe(403);
-  await service.admin.revokeTokens(7, START + 1);
-  expect((await ana.page('GET', HISTORY)).status).toBe(401);
-});
+test.each(HISTORY_REQUESTS)(
+  "a revoked token, another account's token and one without an account cannot %s the history",
+  async (method, body) => {
+    expect((await historyUser(service, 7, 'ben').page(method, HISTORY, { body })).status).toBe(401);
+    expect((await service.user(7, { password_history_at: START })(method, HISTORY, { body })).status).toBe(403);
+    await service.admin.revokeTokens(7, START + 1);
+    expect((await ana.page(method, HISTORY, { body })).status).toBe(401);
+    expect(await storedAfterCleanup(service)).toEqual(['old']);
+  },
+);
 
 test('browsers must not store a listing', async () => {
   expect((await ana.page('GET', HISTORY)).headers['cache-control']).toBe('no-store');

@@ -16,17 +16,26 @@ export function accessCases(open: OpenService): void {
     const upload = async (validAt: number) =>
       (await service.user(7, { valid_at: validAt })('PUT', '/storage/tabs/a', { body: {} })).status;
     await service.admin.revokeUploads(7);
-    expect([await upload(START), await upload(START + 1000)]).toEqual([401, 200]);
+    expect([await upload(START + 9), await upload(START + 10)]).toEqual([401, 200]);
     service.clock.ms += 2000;
     await service.admin.revokeUploads(7);
-    expect([await upload(START + 1000), await upload(START + 3000)]).toEqual([401, 200]);
+    expect([await upload(START + 2009), await upload(START + 2010)]).toEqual([401, 200]);
+    service.clock.ms = START;
+    await service.admin.revokeUploads(7);
+    expect(await upload(START + 2009)).toBe(401);
   });
 
   const statusesOf = async (claims: object) => {
     send = service.user(7, claims);
     const paths = ['/storage/tabs/a', '/storage/tabs'];
     const responses = [await send('PUT', '/storage/tabs/a', { body: {} })];
-    for (const path of [...paths, '/info/collections', '/info/collection_counts', '/info/quota'])
+    for (const path of [
+      ...paths,
+      '/info/collections',
+      '/info/collection_counts',
+      '/info/collection_usage',
+      '/info/quota',
+    ])
       responses.push(await send('GET', path));
     for (const path of [...paths, '/storage']) responses.push(await send('DELETE', path));
     return [...new Set(responses.map(({ status }) => status))];
@@ -94,5 +103,25 @@ export function accessCases(open: OpenService): void {
     await admin.revokeTokens(7, START);
     await admin.deleteData(7);
     expect([[...(await admin.usageOf(7))], [...(await admin.usageOf(8))]]).toEqual([[], [['tabs', 2]]]);
+  });
+
+  test('a second revocation also rejects the tokens from after the first', async () => {
+    for (const time of [START - 1, START]) await service.admin.revokeTokens(7, time);
+    expect(await statusesOf({ valid_at: START - 1 })).toEqual([401]);
+  });
+
+  test('a token without valid_at counts as issued a day before its expiry', async () => {
+    await service.admin.revokeTokens(7, START);
+    const expires = START / 1000 + 86_400;
+    expect([await statusesOf({ expires: expires - 1 }), await statusesOf({ expires })]).toEqual([[401], [200]]);
+  });
+
+  test("a revoked uid gets 401 before an upload's condition or batch is checked", async () => {
+    send = service.user(7, { valid_at: START });
+    await send('PUT', '/storage/tabs/a', { body: {} });
+    await service.admin.revokeUploads(7);
+    const headers = { 'x-if-unmodified-since': '0' };
+    for (const query of ['', '?batch=true', '?batch=unknown'])
+      expect((await send('POST', `/storage/tabs${query}`, { body: [], headers })).status).toBe(401);
   });
 }

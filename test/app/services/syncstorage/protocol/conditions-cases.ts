@@ -116,15 +116,19 @@ export function conditionsCases(open: OpenService): void {
   describe('X-If-Modified-Since', () => {
     beforeEach(async () => void (await write('a')));
 
-    test.each(['/info/collections', '/info/quota', '/storage/tabs', '/storage/tabs/a'])(
-      'GET %s gets 304 unless the resource is newer',
-      async (path) => {
-        const since = (time: string) => send('GET', path, { headers: { 'x-if-modified-since': time } });
-        expect((await since('1699999999.99')).status).toBe(200);
-        const { status, text, headers } = await since('1700000000.00');
-        expect([status, text, headers['x-last-modified']]).toEqual([304, '', '1700000000.00']);
-      },
-    );
+    test.each([
+      '/info/collections',
+      '/info/collection_counts',
+      '/info/collection_usage',
+      '/info/quota',
+      '/storage/tabs',
+      '/storage/tabs/a',
+    ])('GET %s gets 304 unless the resource is newer', async (path) => {
+      const since = (time: string) => send('GET', path, { headers: { 'x-if-modified-since': time } });
+      expect((await since('1699999999.99')).status).toBe(200);
+      const { status, text, headers } = await since('1700000000.00');
+      expect([status, text, headers['x-last-modified']]).toEqual([304, '', '1700000000.00']);
+    });
 
     test('is ignored for writes', async () =>
       expect((await write('a', { 'x-if-modified-since': '1800000000' })).status).toBe(200));

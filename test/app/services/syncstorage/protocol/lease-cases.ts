@@ -103,7 +103,7 @@ export function leaseCases(open: OpenService): void {
     test("the holder's own wipe keeps the lease, but ordinary uploads are then accepted", async () => {
       await first.send('DELETE', '/storage');
       expect([await second.readMeta(), await second.start(), await second.put('crypto/keys')]).toEqual([503, 503, 503]);
-      expect(await second.put('tabs/second')).toBe(200);
+      expect([await second.put('meta/syncids'), await second.put('tabs/second')]).toEqual([503, 200]);
     });
 
     test.each<Parameters<SendRequest>>([
@@ -114,10 +114,10 @@ export function leaseCases(open: OpenService): void {
     ])("the lease ends a minute after the holder's %s %s", async (...request) => {
       wait(50_000);
       await first.send(...request);
-      wait(59_000);
+      wait(59_990);
       await first.readMeta();
       expect(await second.readMeta()).toBe(503);
-      wait(1000);
+      wait(10);
       expect(await second.readMeta()).toBe(404);
     });
 
@@ -293,7 +293,9 @@ export function leaseCases(open: OpenService): void {
       }
       await takeOver();
       expect(JSON.parse((await storedLease()) ?? '').formerHolders).toHaveLength(4);
-      wait(30 * DAY_MS);
+      wait(30 * DAY_MS - 10);
+      expect(await deviceOf(tokenNamed('token19'), 'sync19').put('tabs/a')).toBe(503);
+      wait(10);
       await second.put('tabs/second');
       expect(await storedLease()).toBeNull();
     });
@@ -307,6 +309,9 @@ export function leaseCases(open: OpenService): void {
       [['tabs'], []],
       [['clients', 'tabs'], ['history']],
       [['clients', 'tabs'], ['passwords']],
+      [['clients', 'tabs'], ['bookmarks']],
+      [['clients', 'prefs', 'creditcards'], []],
+      [ALL_ENGINES.filter((name) => name !== 'history'), []],
       [['clients', 'prefs', 'passwords'], []],
       [['clients', 'prefs', 'passwords', 'bookmarks', 'addons', 'addresses'], []],
       [['clients', 'passwords', 'tabs', 'bookmarks'], ['prefs']],

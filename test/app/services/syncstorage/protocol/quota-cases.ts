@@ -137,11 +137,13 @@ export function quotaCases(open: OpenService): void {
       await send('PUT', '/storage/c99/a', { body: {} }),
     ];
     expect(responses.map(summarize)).toEqual(['403 14', '403 14', '403 14', '403 14', 200]);
+    expect(summarize(await service.user(8)('PUT', '/storage/tabs/a', { body: {} }))).toBe(200);
   });
 
   test('a user has at most 200 uncommitted batches, and can still upload in one request', async () => {
     for (let index = 0; index < 200; index += 1) expect(summarize(await begin([]))).toBe(202);
     expect([await begin([]), await post([], '?batch=true&commit=true')].map(summarize)).toEqual(['503 0', 200]);
+    expect(summarize(await service.user(8)('POST', '/storage/tabs?batch=true', { body: [] }))).toBe(202);
     service.clock.ms += TWO_HOURS;
     await service.admin.clean();
     expect(summarize(await begin([]))).toBe(202);
@@ -160,5 +162,13 @@ export function quotaCases(open: OpenService): void {
       await post([]),
     ];
     expect(responses.map(summarize)).toEqual([200, 200, 200, 200, 200]);
+  });
+
+  test('only the payloads that an upload replaces make room for it', async () => {
+    await service.user(8)('PUT', '/storage/tabs/b', { body: sized('b', 9000) });
+    await service.user(9)('POST', '/storage/tabs?batch=true', { body: [sized('a', 1)] });
+    await post([sized('a', 9000)]);
+    expect(summarize(await post([{ id: 'a', sortindex: 1 }, sized('b', 601)]))).toBe('403 14');
+    expect([await post([sized('a', 9801)]), await post([sized('a', 9800)])].map(summarize)).toEqual(['403 14', 200]);
   });
 }

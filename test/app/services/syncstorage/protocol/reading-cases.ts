@@ -54,6 +54,8 @@ export function readingCases(open: OpenService): void {
       ['newer=1700000000.99', ['d', 'c', 'b']],
       ['older=1700000001', ['a']],
       ['newer=1700000000&older=1700000003.00&sort=oldest', ['b', 'c']],
+      ['newer=1700000000&older=1700000003.00&sort=index', ['b', 'c']],
+      ['newer=1700000002.99', ['d']],
       ['ids=c,a,nothing', ['c', 'a']],
       ['ids=c,a&newer=1700000000', ['c']],
       ['limit=2', ['d', 'c']],
@@ -198,7 +200,7 @@ export function readingCases(open: OpenService): void {
     const response = await fetch(address + resource, { headers: { authorization } });
     await service.sql('ALTER TABLE records RENAME TO lost_records');
     expect(response.status).toBe(200);
-    await expect(response.text()).rejects.toThrow();
+    await expect(response.text()).rejects.toThrow('terminated');
   });
 
   test('a batch of many pages, with expired and large records, is listed completely in every order', async () => {

@@ -149,6 +149,14 @@ export function recordsCases(open: OpenService): void {
     });
   });
 
+  test('a record survives the cleanup and a partial update just before its expiry', async () => {
+    await put({ payload: 'x', ttl: 10 });
+    service.clock.ms += 9990;
+    while (await service.admin.clean());
+    await put({ sortindex: 1 });
+    expect(await read()).toEqual({ id: 'a', modified: 1_700_000_009.99, payload: 'x', sortindex: 1 });
+  });
+
   test('a record with ttl 0 expires immediately', async () => {
     expect((await put({ payload: 'x', ttl: 0 })).status).toBe(200);
     expect(await read()).toBe(0);

@@ -7,6 +7,7 @@ import { batchesCases } from './batches-cases.ts';
 import { conditionsCases } from './conditions-cases.ts';
 import { historiesCases } from './histories-cases.ts';
 import { inputsCases } from './inputs-cases.ts';
+import { isolationCases } from './isolation-cases.ts';
 import { leaseCases } from './lease-cases.ts';
 import { phonesCases } from './phones-cases.ts';
 import { quotaCases } from './quota-cases.ts';
@@ -22,6 +23,7 @@ export function describeProtocol(open: OpenService): void {
   describe('conditions', () => conditionsCases(open));
   describe('histories', () => historiesCases(open));
   describe('inputs', () => inputsCases(open));
+  describe('isolation', () => isolationCases(open));
   describe('lease', () => leaseCases(open));
   describe('phones', () => phonesCases(open));
   describe('quota', () => quotaCases(open));
