@@ -3,6 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { type Retention, selectExpired } from '../../../../app/box/backups/retention.ts';
 import { type BackupTimes, nextSteadyTime } from '../../../../app/box/backups/steady-clock.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 
 const DEFAULT = { days: 7, weeks: 4 };
 
@@ -119,4 +120,18 @@ test('the backups before the last three migrations outlive the nightly ones', ()
     ...upgrades.slice(1),
     '2027-04-10T03:00',
   ]);
+});
+
+test.each([
+  [-1, 0],
+  [DAY_MS - 1, DAY_MS - 1],
+  [35 * DAY_MS, DAY_MS],
+  [35 * DAY_MS + 1, 0],
+])('across a reboot, a gap of %i ms counts as %i ms', (gapMs, countedMs) => {
+  const previous = { madeAt: 1000, steadyAt: 0, uptime: { bootId: 'first', ms: 50 } };
+  for (const uptime of [
+    { bootId: 'second', ms: 60 },
+    { bootId: 'first', ms: 49 },
+  ])
+    expect(nextSteadyTime(previous, 1000 + gapMs, uptime)).toBe(countedMs);
 });

@@ -5,9 +5,12 @@ import { mkdir, open, readdir, readFile, rm, stat, symlink, writeFile } from 'no
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { packFiles } from '../../../../app/box/archive/archive.ts';
+import { packFiles, readManifest } from '../../../../app/box/archive/archive.ts';
 import { writeManifest } from '../../../../app/box/archive/manifest.ts';
+import { parseDestination, writeArchive } from '../../../../app/cli/backup/destination.ts';
+import { checkSourceFolder } from '../../../../app/cli/backup/source-checks.ts';
 import { createKeyring } from '../../../../app/services/dbwriter/keyring.ts';
+import { MIGRATIONS } from '../../../../app/services/syncstorage/store/database.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
 import { accountOf } from '../../storage/records.ts';
@@ -56,17 +59,32 @@ test.each<[string, () => unknown, RegExp]>([
   ['a damaged page of the accounts', () => zeroLastPage('accounts.sqlite'), /accounts\.sqlite is damaged/],
   ['a damaged page of the records', () => zeroLastPage('records.sqlite'), /records\.sqlite is damaged/],
   ['emptied records', () => writeFile(at('records.sqlite'), ''), /records\.sqlite is damaged: it is empty/],
-  ['records of a newer release', () => execute('records.sqlite', 'PRAGMA user_version = 99'), /newer release/],
+  [
+    'records of the next release',
+    () => execute('records.sqlite', `PRAGMA user_version = ${MIGRATIONS.length + 1}`),
+    /records\.sqlite has the schema of a newer release/,
+  ],
+  [
+    'accounts of the next release',
+    () => execute('accounts.sqlite', "INSERT INTO kysely_migration VALUES ('9999-next', '9999')"),
+    /accounts\.sqlite has the schema of a newer release/,
+  ],
   ['a view in a database', () => execute('accounts.sqlite', 'CREATE VIEW v AS SELECT 1'), /not a database of picl/],
   ['incomplete accounts', () => execute('accounts.sqlite', 'DROP TABLE devices'), /lacks table devices/],
   ['incomplete records', () => execute('records.sqlite', 'DROP TABLE addresses'), /lacks table addresses/],
-])('a folder with %s is not backed up, and its archive fails verification', async (_what, damage, reason) => {
-  await damage();
-  await expect(backUp()).rejects.toMatchObject(failure(reason));
-  expect(await readdir(folder.path)).toEqual(['data']);
-  await packUnchecked();
-  await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(reason));
-});
+])(
+  'a folder with %s is not backed up, and its archive is neither verified nor restored',
+  async (_what, damage, reason) => {
+    await damage();
+    await expect(backUp()).rejects.toMatchObject(failure(reason));
+    expect(await readdir(folder.path)).toEqual(['data']);
+    await packUnchecked();
+    await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(reason));
+    const other = join(folder.path, 'other');
+    await expect(restore(other)).rejects.toMatchObject(failure(reason));
+    expect(existsSync(join(other, 'accounts.sqlite'))).toBe(false);
+  },
+);
 
 async function linkToMissingVolume(name: string): Promise<void> {
   await rm(at(name), { force: true });
@@ -80,11 +98,17 @@ test.each<[string, () => unknown, RegExp]>([
   ['no node secrets', () => rm(at(SIGNING)), /token-signing\.json is missing/],
   ['damaged node secrets', () => writeFile(at(SIGNING), '{'), /token-signing\.json is damaged/],
   ['a truncated secret', () => writeFile(at('secrets/webhead-dbwriter.json'), '{'), /dbwriter\.json is damaged/],
+  [
+    'a damaged certificate',
+    () => mkdir(at('https'), { recursive: true }).then(() => writeFile(at('https/certificate.pem'), 'x')),
+    /certificate\.pem is damaged/,
+  ],
   ['an empty allow list', () => writeFile(at('secrets/allowed-users.json'), ''), /allowed-users\.json is damaged/],
 ])('a folder with %s is backed up with an error, and its archive fails verification', async (_what, damage, reason) => {
   await damage();
   await expect(backUp()).rejects.toMatchObject(failure(new RegExp(`was written to .*${reason.source}`)));
-  await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(reason));
+  expect(await readManifest(file)).toMatchObject({ isIncomplete: true });
+  await expect(command('backup', '--verify', '--allow-damaged-accounts', file)).rejects.toMatchObject(failure(reason));
 });
 
 test.each<[string, () => unknown, RegExp]>([
@@ -101,11 +125,14 @@ test('a folder whose records link to a missing volume is not backed up', async (
   await expect(backUp()).rejects.toMatchObject(failure(/is a link to .*volume.*, which does not exist/));
 });
 
-test('a folder that has lost its records is not backed up', async () => {
-  await writeFile(at('records.sqlite.expected'), '');
-  await rm(at('records.sqlite'));
-  await expect(backUp()).rejects.toMatchObject(failure(/records\.sqlite is missing/));
-});
+test.each(['records.sqlite.expected', 'records.sqlite-wal'])(
+  'a folder that has only %s is not backed up',
+  async (name) => {
+    await writeFile(at(name), '');
+    await rm(at('records.sqlite'));
+    await expect(backUp()).rejects.toMatchObject(failure(/records\.sqlite is missing/));
+  },
+);
 
 test('a backup of a box without a storage service says that it has no Sync data', async () => {
   await rm(at('records.sqlite'));
@@ -122,6 +149,8 @@ test('with an account that the keyring does not open, the backup fails but is ke
   await box.withAccounts((store) => store.createAccount(accountOf(2), { replacesUid: undefined, events: [] }));
   await expect(backUp()).rejects.toMatchObject(failure(/was written to .* does not open 1 of 2 accounts/));
   await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(/does not open 1 of 2/));
+  expect(await command('backup', '--verify', '--allow-damaged-accounts', file)).toMatchObject({ code: 0 });
+  expect(await readManifest(file)).toMatchObject({ users: 2, isIncomplete: true });
   const warnings = [expect.stringMatching(/cannot sign in: 1\./)];
   expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'kept', warnings });
 });
@@ -188,14 +217,6 @@ test('verification reports what a backup has, and needs no data folder', async (
   expect((await command('backup', '--verify', file)).stdout).toMatch(/can be restored\..* accounts: 1; Sync users: 1/);
 });
 
-test('an unchecked backup with a damaged database is not restored', async () => {
-  await zeroLastPage('records.sqlite');
-  await packUnchecked();
-  const other = join(folder.path, 'other');
-  await expect(restore(other)).rejects.toMatchObject(failure(/cannot be restored: records\.sqlite is damaged/));
-  expect(existsSync(join(other, 'accounts.sqlite'))).toBe(false);
-});
-
 test('an unchecked backup without its keyring is restored once the folder has a copy of that', async () => {
   const keyring = await readFile(at(KEYRING));
   await rm(at(KEYRING));
@@ -215,4 +236,55 @@ test('a backup is recognized after a power failure cut off the id before it', as
   await writeFile(at('backups'), '0123');
   await backUp();
   expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'kept' });
+});
+
+test('a deleted account is neither counted nor decrypted', async () => {
+  await box.withAccounts((store) => store.createAccount(accountOf(2), { replacesUid: undefined, events: [] }));
+  execute('accounts.sqlite', `UPDATE accounts SET deadAt = 1 WHERE uid = '${accountOf(2).uid}'`);
+  await backUp();
+  expect(await readManifest(file)).toMatchObject({ users: 1, isIncomplete: false });
+});
+
+test('without accounts, each allowed or still assigned user counts once', async () => {
+  execute('accounts.sqlite', 'DELETE FROM accounts; UPDATE users SET nodeid = 0');
+  box.addSyncUser(102, 'ana');
+  box.addSyncUser(103, 'ben');
+  await writeFile(at('secrets/allowed-users.json'), '{"uids":["ben","eva"]}');
+  await backUp();
+  expect(await readManifest(file)).toMatchObject({ users: 3 });
+});
+
+test.each<[string, () => unknown, string]>([
+  [
+    'records without their write-ahead log',
+    () => crash('records.sqlite').then(() => rm(at('records.sqlite-wal'))),
+    '-wal is missing',
+  ],
+  [
+    'a rescued copy',
+    () => writeFile(at('accounts.sqlite.rescued-2027-01-02T15-04-05-678Z'), 'x'),
+    'may have newer data',
+  ],
+  ['no accounts file', () => rm(at('accounts.sqlite')), 'is missing: put it back first'],
+])('a folder with %s is refused before anything is copied', async (_what, damage, reason) => {
+  await damage();
+  await expect(checkSourceFolder(box.folder)).rejects.toThrow(reason);
+});
+
+test.each([
+  ['file', () => writeFile(file, 'precious')],
+  ['broken link', () => symlink('missing', file)],
+])('a %s that appears at the destination during a backup is not overwritten', async (_what, create) => {
+  async function* archive() {
+    await create();
+    yield Buffer.of(0);
+  }
+  const options = { workFolder: folder.path, storageClass: undefined };
+  await expect(writeArchive(archive(), parseDestination(file), options)).rejects.toThrow('will not be overwritten');
+});
+
+test('a restore from a folder refuses an incomplete backup whose manifest does not say so', async () => {
+  await writeFile(at(SIGNING), '{');
+  await packUnchecked();
+  await expect(command('restore', folder.path, '--data', box.folder)).rejects.toThrow('is incomplete');
 });

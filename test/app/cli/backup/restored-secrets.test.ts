@@ -1,6 +1,6 @@
 /** Tests that a restore recovers lost secrets and does not revive rotated ones. */
 
-import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
@@ -87,6 +87,17 @@ describe("a restore that keeps the folder's accounts", () => {
     expect(await secret('secrets/added since.txt')).toBe('by the operator');
   });
 
+  test('restores a secret that is cut off, and all HTTPS files if one of them is lost', async () => {
+    const names = ['https/a.pem', 'https/b.pem', 'secrets/smtp-login.json'];
+    await mkdir(join(box.folder, 'https'), { recursive: true });
+    for (const name of names) await writeFile(join(box.folder, name), '{}');
+    await backUp();
+    for (const name of names) await writeFile(join(box.folder, name), '{');
+    await lose('https/b.pem');
+    expect(await restore()).toMatchObject({ lostSecrets: ['secrets/smtp-login.json', 'https'] });
+    expect(await Promise.all(names.map(secret))).toEqual(['{}', '{}', '{}']);
+  });
+
   test('generates a new signing key instead of restoring the old one', async () => {
     const before = await secret('secrets/key-set.json');
     await backUp();
@@ -145,11 +156,13 @@ describe('restored storage node secrets', () => {
     expect((await start(older))[OWN]).not.toEqual(before[OWN]);
   });
 
-  test('are not rotated if the folder has newer secrets', async () => {
+  test('are not rotated if the folder has newer secrets, although its signing keys are replaced', async () => {
     await backUp();
     const renewed = await start(box.folder);
+    const signingKeys = await secret('secrets/token-key-set.json');
     await lose('accounts.sqlite');
     expect(await restore()).toMatchObject({ accounts: 'restored', oldNodeSecrets: [] });
     expect(await start(box.folder)).toEqual(renewed);
+    expect(await secret('secrets/token-key-set.json')).not.toBe(signingKeys);
   });
 });
