@@ -1,31 +1,16 @@
 /** The guard and the review never guess their base commit. */
 
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { parseAddedLines } from '../../../cli/guard/accepted.ts';
 import { findBase, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../../../cli/guard/base.ts';
 import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
 import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
+import { commit, git } from './support/repository.ts';
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());
-
-function git(cwd: string, ...parameters: readonly string[]): string {
-  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org', '-c', 'commit.gpgsign=false'];
-  return execFileSync('git', [...identity, ...parameters], { cwd, encoding: 'utf8', stdio: 'pipe' }).trim();
-}
-
-function commit(root: string, files: Readonly<Record<string, string>> = {}): string {
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-  }
-  git(root, 'add', '--all');
-  git(root, 'commit', '--quiet', '--allow-empty', '--message', 'any');
-  return git(root, 'rev-parse', 'HEAD');
-}
 
 function repository(name: string, branch = 'main'): string {
   git(folder.path, 'init', '--quiet', `--initial-branch=${branch}`, name);

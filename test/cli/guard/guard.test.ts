@@ -155,25 +155,6 @@ describe('refused', () => {
     expect(renamed('Retain')?.lost).toBeUndefined();
     expect(renamed('Delete')?.lost).toBe('its logs');
   });
-
-  test.each([
-    ['prod-us-east-1-secrets', 'AWS::SecretsManager::Secret'],
-    ['prod-us-east-1-logs', 'AWS::OpenSearchService::Domain'],
-    ['prod-us-east-1-logs', 'AWS::S3::Bucket'],
-    ['prod-us-east-1-edge', 'AWS::SQS::Queue'],
-    ['prod-us-east-1-edge', 'AWS::SES::EmailIdentity'],
-    ['prod-us-east-1-network', 'AWS::Route53::HostedZone'],
-    ['prod-us-east-1-network', 'AWS::Logs::LogGroup'],
-    ['dev-us-east-1-box', 'AWS::EC2::EIP'],
-  ])('removing from %s one %s', (stack, type) => {
-    const { losses } = afterChangeTo(stack, (template) => {
-      const [id = ''] = Object.entries(template.Resources).find(([, { Type }]) => Type === type) ?? [];
-      expect(id).not.toBe('');
-      delete template.Resources[id];
-    });
-    expect(losses[0]?.type).toBe(type);
-    expect(losses[0]?.lost).toBeDefined();
-  });
 });
 
 describe('allowed', () => {

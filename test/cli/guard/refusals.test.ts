@@ -39,8 +39,28 @@ test.each<[string, Properties, string, number]>([
 });
 
 describe('a property with update restrictions', () => {
-  test.each([
-    ['AWS::EC2::Volume', { Size: 200 }, { Size: 100 }, 'shrinks from 200 to 100 GiB'],
+  test.each<[string, Properties, Properties, string]>([
+    ['AWS::EC2::Volume', { Size: 200 }, { Size: 199 }, 'shrinks from 200 to 199 GiB'],
+    ['AWS::RDS::DBCluster', { EngineVersion: '3.10' }, { EngineVersion: '3.9' }, 'changes its engine from 3.10 to 3.9'],
+    [
+      'AWS::RDS::GlobalCluster',
+      { EngineVersion: '3.9' },
+      { EngineVersion: '3.10' },
+      'changes its engine from 3.9 to 3.10',
+    ],
+    [
+      'AWS::OpenSearchService::Domain',
+      { EngineVersion: '2.9' },
+      { EngineVersion: '2.19' },
+      'changes its engine from 2.9 to 2.19',
+    ],
+    [
+      'AWS::OpenSearchService::Domain',
+      { NodeToNodeEncryptionOptions: { Enabled: true } },
+      {},
+      'disables NodeToNodeEncryptionOptions',
+    ],
+    ['AWS::KMS::ReplicaKey', {}, { Enabled: 'false' }, 'is disabled'],
     [
       'AWS::EC2::Volume',
       { AvailabilityZone: 'us-east-1a' },
@@ -72,11 +92,30 @@ describe('a property with update restrictions', () => {
 
   test.each([
     ['AWS::EC2::Volume', { Size: 100 }, { Size: 200 }],
+    ['AWS::RDS::DBCluster', { EngineVersion: '3.9' }, { EngineVersion: '3.10' }],
     ['AWS::KMS::Key', { Description: 'old' }, { Description: 'new' }],
     ['AWS::OpenSearchService::Domain', { EngineVersion: 'OpenSearch_2.9' }, { EngineVersion: 'OpenSearch_2.19' }],
   ])('%s: %j -> %j is allowed', (type, before, after) => {
     expect(refusedChange(type, before, after, { UpdatePolicy: { EnableVersionUpgrade: true } })).toEqual([]);
   });
+
+  test('a domain that can be upgraded in place still cannot be downgraded', () => {
+    const policy = { UpdatePolicy: { EnableVersionUpgrade: true } };
+    expect(
+      refusedChange('AWS::OpenSearchService::Domain', { EngineVersion: '2.19' }, { EngineVersion: '2.18' }, policy),
+    ).toEqual([`${DATA}/One changes its engine from 2.19 to 2.18`]);
+  });
+
+  test.each<Properties>([{ Principal: { AWS: 'one' } }, { Condition: { Bool: { 'aws:ViaAWSService': true } } }])(
+    "a key's denial must not be narrowed by %j",
+    (narrowing) => {
+      const denial = { Effect: 'Deny', Principal: '*', Action: 'kms:DisableKey' };
+      const key = (statement: Properties) => ({ KeyPolicy: { Statement: [statement] } });
+      expect(refusedChange('AWS::KMS::Key', key(denial), key({ ...denial, ...narrowing }))).toEqual([
+        `${DATA}/One no longer denies kms:DisableKey`,
+      ]);
+    },
+  );
 
   test('recreating the environment is suggested for shrinking a volume without keepsData', () => {
     const stack = (size: number) => [
@@ -151,6 +190,25 @@ describe('a unique physical name', () => {
     expect(refusalsOf(deployed, next('alias/two', []))).toEqual([]);
   });
 
+  test('conflicts with a retained resource, even if its stack is updated first', () => {
+    const deployed = [{ name: NETWORK, resources: { Old: { ...alias, DeletionPolicy: 'Retain' } } }];
+    const next: readonly SmallStack[] = [
+      { name: NETWORK, resources: {} },
+      { name: DATA, resources: { New: alias }, dependencies: [NETWORK] },
+    ];
+    expect(refusalsOf(deployed, next)).toMatchObject([{ resource: `${DATA}/New` }]);
+  });
+
+  test.each<[string, Properties, number]>([
+    ['AWS::Budgets::Budget', { Budget: { BudgetName: 'one' } }, 1],
+    ['AWS::Route53::RecordSet', { HostedZoneId: 'Z1', Name: 'one', Type: 'A' }, 1],
+    ['AWS::S3::Bucket', { BucketName: 'one' }, 1],
+    ['AWS::SQS::Queue', { QueueName: 'one' }, 0],
+  ])('of %s %j has %i conflicts with another region', (Type, Properties, count) => {
+    const resources = { One: { Type, Properties } };
+    expect(refusalsOf([{ name: DATA, resources }], [{ name: 'prod-us-west-2-data', resources }])).toHaveLength(count);
+  });
+
   test('is not assumed to be the same where snapshots mask it', () => {
     const component = (data: string) => ({ Name: 'picl-idp-loadtest-service-<hash>', Data: data });
     expect(refusedChange('AWS::SNS::Topic', { TopicName: '<hash>', a: 1 }, { TopicName: '<hash>', a: 2 })).toEqual([]);
@@ -181,12 +239,52 @@ describe('a resource that must be unique in its parent', () => {
     ]),
   );
 
+  test.each([
+    ['AWS::Backup::BackupVault', ['BackupVaultName']],
+    ['AWS::CloudTrail::Trail', ['TrailName']],
+    ['AWS::CloudWatch::Alarm', ['AlarmName']],
+    ['AWS::CloudWatch::Dashboard', ['DashboardName']],
+    ['AWS::EC2::NetworkInterface', ['SubnetId', 'PrivateIpAddress']],
+    ['AWS::EC2::Route', ['RouteTableId', 'DestinationCidrBlock']],
+    ['AWS::EC2::SecurityGroupEgress', ['GroupId', 'IpProtocol', 'FromPort', 'ToPort', 'DestinationSecurityGroupId']],
+    ['AWS::EC2::SecurityGroupIngress', ['GroupId', 'IpProtocol', 'CidrIp', 'SourcePrefixListId']],
+    ['AWS::EC2::Subnet', ['VpcId', 'CidrBlock']],
+    ['AWS::ElasticLoadBalancingV2::Listener', ['LoadBalancerArn', 'Port']],
+    ['AWS::ElasticLoadBalancingV2::ListenerRule', ['ListenerArn', 'Priority']],
+    ['AWS::ImageBuilder::DistributionConfiguration', ['Name']],
+    ['AWS::ImageBuilder::ImagePipeline', ['Name']],
+    ['AWS::ImageBuilder::InfrastructureConfiguration', ['Name']],
+    ['AWS::ImageBuilder::LifecyclePolicy', ['Name']],
+    ['AWS::Logs::LogGroup', ['LogGroupName']],
+    ['AWS::Logs::ResourcePolicy', ['PolicyName']],
+    ['AWS::OpenSearchService::Domain', ['DomainName']],
+    ['AWS::RDS::DBCluster', ['DBClusterIdentifier']],
+    ['AWS::RDS::GlobalCluster', ['GlobalClusterIdentifier']],
+    ['AWS::Route53::RecordSet', ['HostedZoneId', 'Name', 'Type', 'SetIdentifier']],
+    ['AWS::S3::BucketPolicy', ['Bucket']],
+    ['AWS::SES::ConfigurationSet', ['Name']],
+    ['AWS::SES::EmailIdentity', ['EmailIdentity']],
+    ['AWS::SNS::Topic', ['TopicName']],
+    ['AWS::Scheduler::ScheduleGroup', ['Name']],
+    ['AWS::SecretsManager::ResourcePolicy', ['SecretId']],
+    ['AWS::WAFv2::IPSet', ['Name', 'Scope']],
+    ['AWS::WAFv2::LoggingConfiguration', ['ResourceArn']],
+    ['AWS::WAFv2::WebACL', ['Name', 'Scope']],
+  ])('%s conflicts only if all of %j are the same', (type, keys) => {
+    // The CDK's diff reads the document of each policy resource.
+    const documents = { PolicyDocument: { Statement: [] }, ResourcePolicy: { Statement: [] } };
+    const properties = { ...documents, ...Object.fromEntries(keys.map((key) => [key, '1'])) };
+    expect(renamed(type, properties)).toMatchObject([{ resource: `${NETWORK}/New` }]);
+    expect(keys.flatMap((key) => renamed(type, properties, { ...properties, [key]: '2' }))).toEqual([]);
+  });
+
   test('does not conflict in another parent, or as an endpoint without private DNS', () => {
     expect(renamed('AWS::EC2::VPCEndpoint', endpoint, { ...endpoint, VpcId: 'vpc-2' })).toEqual([]);
     expect(renamed('AWS::EC2::VPCEndpoint', { ...endpoint, PrivateDnsEnabled: false })).toEqual([]);
   });
 
   test.each([
+    ['AWS::SNS::TopicPolicy', { Topics: ['one'], PolicyDocument: { Statement: [] } }],
     ['AWS::SQS::QueuePolicy', { Queues: ['one'], PolicyDocument: { Statement: [] } }],
     ['AWS::WAFv2::WebACLAssociation', { ResourceArn: 'balancer', WebACLArn: 'acl' }],
   ])('%s: renaming is breaking, because deleting the original also removes its replacement', (type, properties) =>

@@ -4,8 +4,11 @@ import { expect, test } from '@jest/globals';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { reportLines } from '../../../cli/guard/report.ts';
 import { isPassing, judge } from '../../../cli/guard/verdict.ts';
+import type { Properties } from '../../../cli/topology/assembly.ts';
+import { stackWith } from '../../support/stack-with.ts';
 import { editedStack, environmentStacks } from '../review/support/edited-stacks.ts';
 import { reviewText } from '../review/support/review-text.ts';
+import { DATA, verdictOf, verdictOfChange } from './support/small-stacks.ts';
 
 test.each([
   [
@@ -39,6 +42,77 @@ test.each([
     ),
   ).toBe(true);
   expect(judge(compareStacks({ before: after, after: before }), []).refused).toEqual([]);
+});
+
+const bucket = (...rules: Properties[]) => ({
+  VersioningConfiguration: { Status: 'Enabled' },
+  LifecycleConfiguration: { Rules: rules.map((rule) => ({ Status: 'Enabled', ...rule })) },
+});
+const WEEK = { ExpirationInDays: 7 };
+
+test.each<[string, string, Properties, Properties]>([
+  ['Backup::BackupVault', 'future deletion locks', { LockConfiguration: { MinRetentionDays: 1 } }, {}],
+  ['KMS::Key', 'deleted keys older than 29 days', {}, { PendingWindowInDays: 29 }],
+  ['KMS::ReplicaKey', 'deleted keys older than 29 days', {}, { PendingWindowInDays: 29 }],
+  ['Logs::LogGroup', 'log events older than 3653 days', {}, { RetentionInDays: 3653 }],
+  ['RDS::DBCluster', 'restore points older than 1 day', { BackupRetentionPeriod: 2 }, {}],
+  ['RDS::DBCluster', 'future backups of a deleted cluster', { DeleteAutomatedBackups: false }, {}],
+  ['SQS::Queue', 'unread messages older than 4 days', {}, { MessageRetentionPeriod: 345_599 }],
+  ['S3::Bucket', 'objects older than 6 days', bucket(WEEK), bucket(WEEK, { ExpirationInDays: 6 })],
+  ['S3::Bucket', 'objects older than 7 days', bucket({ ...WEEK, Status: 'Disabled' }), bucket(WEEK)],
+  ['S3::Bucket', 'future objects', bucket(WEEK), bucket({ ExpirationDate: '2030-01-01' })],
+  ['S3::Bucket', "a rule's filter", bucket(), bucket({ ...WEEK, Prefix: 'a' })],
+  ['S3::Bucket', "a rule's filter", bucket(), bucket({ ...WEEK, TagFilters: [] })],
+  ['S3::Bucket', "a rule's filter", bucket(), bucket({ ...WEEK, ObjectSizeLessThan: 1 })],
+  ['S3::Bucket', 'versions older than 7 days', bucket(), bucket({ NoncurrentVersionExpirationInDays: 7 })],
+  [
+    'S3::Bucket',
+    'versions older than 7 days',
+    bucket({}),
+    bucket({}, { NoncurrentVersionExpiration: { NoncurrentDays: 7 } }),
+  ],
+])('%s reports "%s" for %j -> %j, and nothing for the reverse', (type, lost, longer, shorter) => {
+  expect(verdictOfChange(`AWS::${type}`, longer, shorter).refused).toMatchObject([
+    { lost: expect.stringContaining(lost) },
+  ]);
+  expect(verdictOfChange(`AWS::${type}`, shorter, longer).refused).toEqual([]);
+});
+
+const DAILY = { ScheduleExpression: 'cron(0 9 * * ? *)', Lifecycle: { DeleteAfterDays: 7 } };
+const WEEKLY = { ScheduleExpression: 'cron(0 9 ? * 1 *)', Lifecycle: { DeleteAfterDays: 35 } };
+
+test.each([
+  ['moves to another region', [DAILY, WEEKLY], { region: 'us-west-2' }, 'future backups'],
+  ['moves to another account', [DAILY, WEEKLY], { environment: 'other', account: '111111111111' }, 'future backups'],
+  ['loses its longest rule', [DAILY], {}, 'backups older than 7 days'],
+  ['loses its most frequent rule', [WEEKLY], {}, 'runs less often'],
+])("it is a loss if a volume's backup plan %s", (_name, rules, place, lost) => {
+  const volume = stackWith(DATA, {
+    Volume: { Type: 'AWS::EC2::Volume', Properties: { Tags: [{ Key: 'a', Value: 'b' }] } },
+  });
+  const selection = {
+    BackupPlanId: { Ref: 'Plan' },
+    BackupSelection: { ListOfTags: [{ ConditionKey: 'a', ConditionValue: 'b' }] },
+  };
+  const plan = (BackupPlanRule: Properties[]) =>
+    stackWith('prod-us-east-1-backups', {
+      Plan: { Type: 'AWS::Backup::BackupPlan', Properties: { BackupPlan: { BackupPlanRule } } },
+      Selection: { Type: 'AWS::Backup::BackupSelection', Properties: selection },
+    });
+  const { refused } = verdictOf([volume, plan([DAILY, WEEKLY])], [volume, { ...plan(rules), ...place }]);
+  expect(refused).toMatchObject([{ lost: expect.stringContaining(lost) }]);
+});
+
+test('enabling a nightly deletion is a loss for its own stack only', () => {
+  const Target = { Arn: 'cloudformation:deleteStack', Input: JSON.stringify({ StackName: `${DATA}2` }) };
+  const stacks = (state: Properties) => [
+    stackWith(DATA, { Logs: { Type: 'AWS::S3::Bucket' } }),
+    stackWith(`${DATA}2`, {
+      Logs: { Type: 'AWS::S3::Bucket' },
+      Nightly: { Type: 'AWS::Scheduler::Schedule', Properties: { Target, ...state } },
+    }),
+  ];
+  expect(verdictOf(stacks({ State: 'DISABLED' }), stacks({})).refused).toMatchObject([{ resource: `${DATA}2` }]);
 });
 
 test('backups that are no longer copied to another account are a loss', () => {

@@ -10,13 +10,15 @@ import { compareStacks } from '../../../cli/guard/compare.ts';
 import { refusedSecretLosses } from '../../../cli/guard/secret-access.ts';
 import { DEFAULT_QUOTA_MIB, refusedSettingChanges, scriptOf } from '../../../cli/guard/service-settings.ts';
 import { flaggedNames, isPassing, judge } from '../../../cli/guard/verdict.ts';
-import { type AssembledStack, resourcesOf } from '../../../cli/topology/assembly.ts';
+import { type AssembledStack, type Properties, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { readUserData } from '../../../cli/topology/user-data.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
+import { stackWith } from '../../support/stack-with.ts';
 import { hardenedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 import { editedStack, environmentStacks } from '../review/support/edited-stacks.ts';
 import { reviewText } from '../review/support/review-text.ts';
+import { DATA, launchTemplate } from './support/small-stacks.ts';
 
 type Stacks = readonly AssembledStack[];
 
@@ -47,6 +49,17 @@ describe('the Sync quota', () => {
     expect(findings(MYSQLTEST, withQuota(1))).toEqual([lowered(1000, 1)]);
     expect(findings(RAISED, withQuota(4999))).toEqual([lowered(5000, 4999)]);
     expect(findings(RAISED, MYSQLTEST)).toContain(lowered(5000, 1000));
+  });
+
+  test('of a new stack must reach the highest deployed one', () => {
+    const node = (layer: string, mib: number) =>
+      stackWith(`prod-us-east-1-${layer}`, {
+        Template: launchTemplate({ FILE: '/syncstorage.env', SYNCSTORAGE_QUOTA_MIB: String(mib) }),
+      });
+    const before = [node('small', 10), node('large', 20)];
+    expect(findings(before, [...before, node('new', 19)])).toEqual([
+      'prod-us-east-1-new/Template lowers the Sync quota from 20 to 19 MiB',
+    ]);
   });
 
   test('may rise, or be set to the default', () =>
@@ -108,6 +121,28 @@ describe('a secret that a service reads', () => {
     expect(reviewText(MYSQLTEST, after)).toContain('must not be deployed to mysqltest: it is a breaking change');
     const comparison = compareStacks({ before: MYSQLTEST, after });
     expect(isPassing(judge(comparison, flaggedNames(comparison)))).toBe(true);
+  });
+
+  const ALLOW = { Effect: 'Allow', Action: 'secretsmanager:GetSecretValue', Resource: 'arn:*:secret:one-*' };
+
+  test.each<[string, Properties[]]>([
+    ['a denial', [ALLOW, { ...ALLOW, Effect: 'Deny' }]],
+    ['another action', [{ ...ALLOW, Action: 'secretsmanager:DescribeSecret' }]],
+    ['only a conditional denial', [{ ...ALLOW, Effect: 'Deny', Condition: {} }]],
+  ])('is lost with %s, although another role and another secret were already denied', (_name, statements) => {
+    const service = (name: string, Statement: Properties[]) =>
+      stackWith(name, {
+        Role: { Type: 'AWS::IAM::Role', Properties: { Policies: [{ PolicyDocument: { Statement } }] } },
+        Profile: { Type: 'AWS::IAM::InstanceProfile', Properties: { Roles: [{ Ref: 'Role' }] } },
+        Template: launchTemplate(
+          { ONE: 'secretsmanager:one', TWO: 'secretsmanager:two' },
+          { IamInstanceProfile: { Arn: { Ref: 'Profile' } } },
+        ),
+      });
+    const other = service('prod-us-east-1-other', []);
+    expect(
+      refusedSecretLosses({ before: [other, service(DATA, [ALLOW])], after: [other, service(DATA, statements)] }),
+    ).toMatchObject([{ resource: `${DATA}/Role`, what: expect.stringContaining('the secret one,') }]);
   });
 
   test('may go together with its setting, and is not reported again once it is lost', () => {
