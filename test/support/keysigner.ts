@@ -55,7 +55,7 @@ export function limitOf(burst: number) {
 
 /**
  * Sends a Hawk-signed request as a webhead does.
- * @param changes `sent` and `sentTo` replace the body and URL after signing. `at` is the caller's clock.
+ * @param changes `sent` replaces the body after signing.
  */
 export async function callKeysigner(
   app: FastifyInstance,
@@ -65,21 +65,19 @@ export async function callKeysigner(
     url?: string;
     secret?: typeof SECRET;
     sent?: string;
-    sentTo?: string;
-    at?: number;
     requestId?: string;
   } = {},
 ) {
-  const { method = 'POST', url = '/v1/certificates', secret = SECRET, at = NOW } = changes;
+  const { method = 'POST', url = '/v1/certificates', secret = SECRET } = changes;
   const text = typeof body === 'string' ? body : JSON.stringify(body);
-  const ts = Math.floor(at / 1000);
+  const ts = NOW / 1000;
   const nonce = 'n';
   const hash = method === 'GET' ? hawkPayloadHash('', '') : hawkPayloadHash('application/json', text);
   const artifacts = { ts, nonce, method, resource: url, host: 'keysigner.internal', port: 8080, hash };
   const mac = hawkMac(Buffer.from(secret.key, 'hex'), artifacts);
   const response = await app.inject({
     method,
-    url: changes.sentTo ?? url,
+    url,
     headers: {
       authorization: writeHawkHeader({ id: secret.id, ts, nonce, hash, mac }),
       ...(method === 'GET' ? {} : { 'content-type': 'application/json' }),

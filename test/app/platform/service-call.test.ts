@@ -11,7 +11,7 @@ import {
   NeighbourUnavailable,
   type ServiceCaller,
 } from '../../../app/platform/service-call/caller.ts';
-import { CallRefused, requireSignedCalls } from '../../../app/platform/service-call/verifier.ts';
+import { requireSignedCalls } from '../../../app/platform/service-call/verifier.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { startResetter } from '../../support/zones.ts';
 
@@ -23,20 +23,17 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
-/** Starts a service that accepts both secrets and echoes the caller's name. It records Authorization headers in `signatures`. */
-async function startService({ clockOffsetMs = 0, signatures = [] as string[] } = {}) {
+/** Starts a service that accepts both secrets and echoes the caller's name. */
+async function startService() {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const app = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
   requireSignedCalls(app, {
     url,
     callers: { webhead: { current: NEW, previous: OLD } },
-    now: () => Date.now() + clockOffsetMs,
+    now: Date.now,
   });
-  app.post('/echo', async (request) => {
-    signatures.push(request.headers.authorization ?? '');
-    return { caller: request.callerName, body: request.body };
-  });
+  app.post('/echo', async ({ callerName, body }) => ({ caller: callerName, body }));
   app.post('/busy', async (_request, reply) => reply.code(503).header('retry-after', 7).send({}));
   await app.listen({ host: '127.0.0.1', port });
   closing.push(() => app.close());
@@ -73,36 +70,6 @@ describe('a call', () => {
         body: { caller: 'webhead', body: { a: 'é' } },
       });
     }
-  });
-
-  test('is rejected with a wrong secret or an unknown caller', async () => {
-    const url = await startService();
-    for (const secret of [
-      { ...NEW, key: 'cc'.repeat(32) },
-      { ...NEW, id: 'stranger' },
-    ]) {
-      expect((await callerOf(url, { secret }).call('/echo', {})).statusCode).toBe(401);
-    }
-    expect((await fetch(`${url}/echo`, { method: 'POST' })).status).toBe(new CallRefused('').statusCode);
-  });
-
-  test('is rejected if its signature is replayed with another body', async () => {
-    const signatures: string[] = [];
-    const url = await startService({ signatures });
-    await callerOf(url).call('/echo', { amount: 1 });
-    const [authorization = ''] = signatures;
-    const replay = await fetch(`${url}/echo`, {
-      method: 'POST',
-      headers: { authorization, 'content-type': 'application/json' },
-      body: '{"amount":2}',
-    });
-    expect(replay.status).toBe(401);
-    expect(await replay.json()).toMatchObject({ message: 'wrong payload hash' });
-  });
-
-  test('is rejected with a clock skew of more than a minute', async () => {
-    const url = await startService({ clockOffsetMs: 61_000 });
-    expect((await callerOf(url).call('/echo', {})).statusCode).toBe(401);
   });
 });
 

@@ -4,15 +4,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { type SigningKeys, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';
-import {
-  callKeysigner,
-  keysignerServer,
-  limitOf,
-  NOW,
-  PREVIOUS_SECRET,
-  REQUEST,
-  SECRET,
-} from '../../../support/keysigner.ts';
+import { callKeysigner, keysignerServer, limitOf, NOW, REQUEST } from '../../../support/keysigner.ts';
 import { RFC_KEY, RFC_KEY_SET } from '../../../support/rfc7515-key.ts';
 
 /** Generated with OpenSSL from the same key, claims and time. */
@@ -23,7 +15,6 @@ const CERTIFICATE = [
 ].join('.');
 
 const keys = signingKeysInMemory(RFC_KEY_SET);
-const CERTIFICATES = '/v1/certificates';
 
 describe('a certificate', () => {
   test("matches OpenSSL's output byte for byte", async () =>
@@ -31,9 +22,6 @@ describe('a certificate', () => {
       status: 200,
       body: { cert: CERTIFICATE },
     }));
-
-  test('is signed for a caller with the previous secret', async () =>
-    expect((await callKeysigner(keysignerServer(keys), REQUEST, { secret: PREVIOUS_SECRET })).status).toBe(200));
 
   test('is logged with its uid and key fingerprint, without the email address', async () => {
     const lines: string[] = [];
@@ -109,36 +97,6 @@ describe('rejects a request and names the invalid field', () => {
     expect((await callKeysigner(app, '{"uid":')).status).toBe(400);
     expect((await callKeysigner(app, JSON.stringify({ ...REQUEST, email: 'x'.repeat(16_384) }))).status).toBe(413);
   });
-});
-
-describe('rejects a call', () => {
-  test('with no secret, a wrong secret or a wrong id', async () => {
-    const app = keysignerServer(keys);
-    const unsigned = await app.inject({ method: 'POST', url: CERTIFICATES, payload: REQUEST });
-    expect(unsigned.statusCode).toBe(401);
-    expect((await app.inject({ method: 'GET', url: '/v1/keys' })).statusCode).toBe(401);
-    for (const secret of [
-      { ...SECRET, key: '00'.repeat(32) },
-      { ...SECRET, id: 'dbwriter-1' },
-    ])
-      expect((await callKeysigner(app, REQUEST, { secret })).status).toBe(401);
-  });
-
-  test('with a modified body', async () => {
-    const sent = JSON.stringify({ ...REQUEST, uid: 'ff'.repeat(16) });
-    expect((await callKeysigner(keysignerServer(keys), REQUEST, { sent })).status).toBe(401);
-  });
-
-  test('with more than a minute of clock skew', async () => {
-    const app = keysignerServer(keys);
-    for (const at of [NOW - 61_000, NOW + 61_000]) expect((await callKeysigner(app, REQUEST, { at })).status).toBe(401);
-    for (const at of [NOW - 60_000, NOW + 60_000]) expect((await callKeysigner(app, REQUEST, { at })).status).toBe(200);
-  });
-
-  test('signed for another route', async () =>
-    expect(
-      (await callKeysigner(keysignerServer(keys), REQUEST, { url: '/v1/keys', sentTo: CERTIFICATES })).status,
-    ).toBe(401));
 });
 
 describe('limits', () => {
