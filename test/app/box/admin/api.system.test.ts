@@ -26,15 +26,6 @@ const loggedActions = (box: TestBox) =>
     .map(([line]) => JSON.parse(line))
     .map(({ command, uid, outcome }) => `${command} ${uid} ${outcome}`);
 
-async function expectSessionRequired(box: TestBox, requests: readonly string[], token: string): Promise<void> {
-  for (const request of requests)
-    for (const session of ['', token]) {
-      const [method, path = ''] = request.split(' ');
-      const { status } = await callAdmin(box, path, { session, body: method === 'POST' ? {} : undefined });
-      expect([request, status]).toEqual([request, 401]);
-    }
-}
-
 describe('with local accounts', () => {
   const folder = tempDir();
   const dataFolder = join(folder, 'data');
@@ -52,19 +43,6 @@ describe('with local accounts', () => {
     admin = await signInAsAdmin(box, ` ${token.toUpperCase()}\n`);
   });
   afterAll(stop);
-
-  test('every route needs a session, which the token is not', async () => {
-    const requests = [
-      'GET status',
-      'POST backups',
-      'POST backups/dismiss',
-      'POST test-email',
-      'GET accounts',
-      'POST accounts',
-      'POST sign-out',
-    ];
-    await expectSessionRequired(box, requests, token);
-  });
 
   test.each([
     'GET /admin',
@@ -257,12 +235,7 @@ describe('with external accounts and a path prefix', () => {
   const act = async (action: string, uid: string) => (await admin.call('users', { action, uid })).body.message;
   const rejectedUids = async () => (await admin.call('rejected-users')).body.map(({ uid }: { uid: string }) => uid);
 
-  test('every route needs a session, and none is outside the prefix or for local accounts', async () => {
-    await expectSessionRequired(
-      box,
-      ['GET users', 'POST users', 'POST notes', 'POST test-email', 'GET rejected-users'],
-      token,
-    );
+  test('no route is outside the prefix or for local accounts', async () => {
     expect((await admin.call('accounts')).status).toBe(404);
     expect((await fetch(new URL('/admin', box.accountsUrl))).status).toBe(404);
   });

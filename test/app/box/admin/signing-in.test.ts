@@ -38,7 +38,7 @@ test('a link reveals a 256-bit token once, and the file holds neither', async ()
 test.each([
   [HOUR_MS - 1, true],
   [HOUR_MS, false],
-  [-2 * HOUR_MS, false],
+  [-HOUR_MS, false],
 ])('after the clock moves by %d ms, whether the link works is %s', async (ms, works) => {
   const code = await start();
   now += ms;
@@ -92,6 +92,35 @@ test('a session ends after 30 idle minutes, or after 12 hours of use', async () 
     if (step === 2) expect(await sessions.use(idle)).toBe(false);
   }
   expect(uses).toEqual([...Array(47).fill(true), false]);
+});
+
+test.each([30 * MINUTE_MS, -30 * MINUTE_MS])(
+  'a clock change of %d ms ends a session, even if it is undone',
+  async (ms) => {
+    const session = await newSession(await newToken());
+    now += ms;
+    expect(await sessions.use(session)).toBe(false);
+    now -= ms;
+    expect(await sessions.use(session)).toBe(false);
+  },
+);
+
+test('the 101st session ends the least recently used one', async () => {
+  const token = await newToken();
+  const used = await newSession(token);
+  const unused = await newSession(token);
+  await sessions.use(used);
+  for (let count = 3; count <= 101; count += 1) await newSession(token);
+  expect([await sessions.use(used), await sessions.use(unused)]).toEqual([true, false]);
+});
+
+test('the hashes in the file work neither as a code nor as a token, before or after the first sign-in', async () => {
+  const token = await newToken();
+  await start();
+  const stored = JSON.parse(readFileSync(join(folder, 'admin-token.json'), 'utf8'));
+  expect([await reveal(stored.link.hash), await newSession(stored.token.hash)]).toEqual([undefined, '']);
+  expect(await sessions.use(await newSession(token))).toBe(true);
+  expect(await newSession(stored.token.hash)).toBe('');
 });
 
 test('a sign-out ends only its session, even while a request of that session is being checked', async () => {
