@@ -83,6 +83,11 @@ describe('a rotation', () => {
     expect(() => retirePreviousKeys(retired, retiredAt)).toThrow('no previous key is old enough to be retired');
   });
 
+  test('retires no next key, however old it is', async () => {
+    const prepared = await preparedSet;
+    expect(() => retirePreviousKeys(prepared, NOW + PUBLISHED_AFTER_SIGNING_MS)).toThrow(RotationRefused);
+  });
+
   test('does not mutate its input', async () => {
     const before = JSON.stringify(await preparedSet);
     promoteNextKey(await preparedSet, PROMOTED_AT);
@@ -104,6 +109,10 @@ describe('a key set is rejected', () => {
     [
       'with a current key that lacks its private part',
       (keys: Keys) => keys.map(({ privateKeyPem: _gone, ...key }) => key),
+    ],
+    [
+      'with a next key that lacks its private part',
+      (keys: Keys) => [...keys, { ...keys[0], kid: 'b', state: 'next', privateKeyPem: undefined }],
     ],
     ['with an unknown field', (keys: Keys) => keys.map((key) => ({ ...key, expires: 1 }))],
     ['with a key that is not PEM', (keys: Keys) => keys.map((key) => ({ ...key, publicKeyPem: 'MIIB' }))],
