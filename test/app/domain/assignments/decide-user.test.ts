@@ -62,6 +62,8 @@ describe('a user with generation 1000, keysChangedAt 800, client state aa and pr
     ['a previous client state', claims(1001, 1001, 'bb'), 'stale-client-state'],
     ['a new client state of the same generation', claims(1000, 1000, 'cc'), 'client-state-without-generation'],
     ['a new client state without newer keys', claims(1001, 800, 'cc'), 'client-state-without-keys'],
+    ['a new client state without a generation or newer keys', claims(0, 800, 'cc'), 'client-state-without-keys'],
+    ['a previous client state without a generation', claims(0, 1001, 'bb'), 'stale-client-state'],
     ['an old generation', claims(999, 800, 'aa'), 'old-generation'],
     ['an old generation, ahead of old keys', claims(999, 700, 'aa'), 'old-generation'],
     ['old keys', claims(1000, 799, 'aa'), 'old-keys'],
@@ -74,6 +76,10 @@ describe('a user with generation 1000, keysChangedAt 800, client state aa and pr
     expect(decideUser(KNOWN, claims(1001, 1001, 'cc'), OPEN)).toEqual({
       decision: 'assign',
       user: claims(1001, 1001, 'cc'),
+    }));
+  test('stays rejected for an old generation if the node is gone', () =>
+    expect(decideUser({ ...KNOWN, hasNode: false }, claims(999, 800, 'aa'), OPEN)).toMatchObject({
+      refusal: 'old-generation',
     }));
   test('gets a new record with the stored claims if the node is gone', () =>
     expect(decideUser({ ...KNOWN, hasNode: false }, claims(0, 800, 'aa'), OPEN)).toEqual({

@@ -187,6 +187,10 @@ describe('assertion validation', () => {
     ['rejects a missing email address', makeAssertion({ ...good, claims: { principal: {} } })],
     ['rejects an address with two at signs', makeAssertion({ ...good, email: 'a@b@example.com' })],
     ['rejects an unknown key algorithm', makeAssertion({ ...good, claims: { 'public-key': { algorithm: 'ES' } } })],
+    ['rejects the name of a Thunderbird user', makeAssertion({ ...good, email: 'me:thunderbird@example.com' })],
+    ['rejects an issuer with a path', makeAssertion({ ...good, issuer: 'example.com/a' })],
+    ['rejects a missing expiry', makeAssertion({ ...good, claims: { exp: undefined } })],
+    ['rejects a non-numeric issue time', makeAssertion({ ...good, claims: { iat: 'now' } })],
     ['rejects a non-numeric expiry', makeAssertion({ ...good, claims: { exp: 'never' } })],
   ])('%s', (_what, text) => expect(outcomeOf(text, trust)).toBe('malformed'));
 
@@ -198,9 +202,13 @@ describe('assertion validation', () => {
       'an audience with a username',
       makeAssertion({ ...good, audience: 'https://me@token.services.mozilla.com' }),
     ],
-    ['expired', 'an expired assertion', makeAssertion({ ...good, expiresAt: NOW - 1 })],
-    ['expired', 'an expired certificate', makeAssertion({ ...good, claims: { exp: NOW - 1 } })],
-    ['expired', 'a certificate issued in the future', makeAssertion({ ...good, claims: { iat: NOW + 11_000 } })],
+    ['audience', 'a longer host', makeAssertion({ ...good, audience: `${AUDIENCE}.example` })],
+    ['audience', 'an audience with a query', makeAssertion({ ...good, audience: `${AUDIENCE}?a` })],
+    ['audience', 'an audience with a fragment', makeAssertion({ ...good, audience: `${AUDIENCE}#a` })],
+    ['audience', 'no audience', `${certificate}~${signClaims({ exp: expiresAt }, userKey)}`],
+    ['expired', 'an expired assertion', makeAssertion({ ...good, expiresAt: NOW, claims: { exp: expiresAt } })],
+    ['expired', 'an expired certificate', makeAssertion({ ...good, claims: { exp: NOW } })],
+    ['expired', 'a certificate issued in the future', makeAssertion({ ...good, claims: { iat: NOW + 10_001 } })],
     ['signature', 'a certificate signed by another key', makeAssertion({ ...good, issuerKey: userKey })],
     [
       'signature',
@@ -223,7 +231,7 @@ describe('assertion validation', () => {
   ])('reports %s for %s', (fault, _what, text) => expect(outcomeOf(text, trust)).toBe(fault));
 
   test('tolerates small clock skew', () =>
-    expect(outcomeOf(makeAssertion({ ...good, claims: { iat: NOW + 9000 } }), trust)).toBe('accepted'));
+    expect(outcomeOf(makeAssertion({ ...good, claims: { iat: NOW + 10_000 } }), trust)).toBe('accepted'));
 
   test('preserves integers above 2^53', () => {
     // Edit the JSON text, because JSON.stringify cannot write such an integer.

@@ -38,11 +38,18 @@ test.each([
     { TOKENSERVER_OTHER_ISSUERS: 'https://a.example,http://b.example' },
     ['TOKENSERVER_OTHER_ISSUERS'],
   ],
+  ['an OAuth server without TLS', { TOKENSERVER_OAUTH_URL: 'http://a.example' }, ['TOKENSERVER_OAUTH_URL']],
+  ['tokens that outlast a revocation', { TOKENSERVER_TOKEN_SECONDS: '86401' }, ['TOKENSERVER_TOKEN_SECONDS']],
   ['any issuer', { TOKENSERVER_ANY_ISSUER: 'true' }, ['TOKENSERVER_ANY_ISSUER']],
   ['a load generator key', { TOKENSERVER_LOADTEST_KEY: 'file:/d/3' }, ['TOKENSERVER_LOADTEST_KEY']],
   ['a webhook without an OAuth server', { TOKENSERVER_WEBHOOK_AUDIENCE: 'abc' }, ['TOKENSERVER_WEBHOOK_AUDIENCE']],
   ['a TLS key without a certificate', { TOKENSERVER_TLS_PRIVATE_KEY_FILE: '/k' }, ['TOKENSERVER_TLS_CERTIFICATE_FILE']],
 ])('production rejects %s', (_what, changes, faults) => expect(invalidSettings(changes)).toEqual(faults));
+
+test('loadtest cannot trust any issuer either', () =>
+  expect(invalidSettings({ TOKENSERVER_ENVIRONMENT: 'loadtest', TOKENSERVER_ANY_ISSUER: 'true' })).toEqual([
+    'TOKENSERVER_ANY_ISSUER',
+  ]));
 
 test('in loadtest, the well-known key is allowed only on loopback', () => {
   const loadtest = { TOKENSERVER_ENVIRONMENT: 'loadtest', TOKENSERVER_LOADTEST_KEY: 'well-known' };

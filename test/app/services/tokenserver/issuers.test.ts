@@ -161,7 +161,7 @@ describe('issuer trust', () => {
     expect(await issuers.isTrustedFor('c.example', 'a.example')).toBe(true);
     expect(await issuers.isTrustedFor('a.example', 'c.example')).toBe(false);
     expect(await issuers.isTrustedFor('6.example', '0.example')).toBe(true);
-    expect(await issuers.isTrustedFor('9.example', '0.example')).toBe(false);
+    expect(await issuers.isTrustedFor('7.example', '0.example')).toBe(false);
     expect(await issuers.isTrustedFor('x.example', 'round.example')).toBe(false);
     await mock.close();
   });

@@ -49,6 +49,29 @@ async function signedBy(): Promise<number> {
   return secretsOf(stored.nodeSecrets, NODE).findIndex((secret) => createTokenSigner(secret)(payload).id === id);
 }
 
+test.each([
+  [{}, { expires: 1_700_000_300, valid_at: 1_699_999_700_999 }],
+  [{ credentialGeneration: 1_699_999_701_000n }, { expires: 1_700_000_300, valid_at: 1_699_999_701_000 }],
+  [
+    { passwordHistory: { startsAt: 5, expiresAt: BIRTH + 299_999 } },
+    { expires: 1_700_000_299, password_history_at: 5 },
+  ],
+  [{ passwordHistory: { startsAt: 5, expiresAt: BIRTH + 301_000 } }, { expires: 1_700_000_300 }],
+])('a token for 300 s with %p has %j', async (options, expected) => {
+  now += 999;
+  const { id, duration } = await minter.mint(USER, { ...OPTIONS, ...options });
+  expect(JSON.parse(Buffer.from(id, 'base64url').subarray(0, -32).toString())).toMatchObject(expected);
+  expect(duration).toBe(expected.expires - 1_700_000_000);
+});
+
+test("each token has its own key, and its own node's secret", async () => {
+  const node = 'https://node2.example.org';
+  stored = withNodeSecret(stored, { node, now });
+  const mint = () => minter.mint({ ...USER, node }, OPTIONS);
+  expect((await mint()).key).not.toBe((await mint()).key);
+  expect(await signedBy()).toBe(0);
+});
+
 test('a new secret is used only from its start time', async () => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: BIRTH + HOUR_MS, others: 'kept' });
   expect(await signedBy()).toBe(0);
@@ -107,8 +130,8 @@ test('the cached secret is used while reloading fails', async () => {
 });
 
 test.each([
-  ['after hours without a request', 8 * HOUR_MS],
-  ['after the clock was set back', -HOUR_MS],
+  ['after more than a minute without a request', 60_001],
+  ['after the clock was set back', -1],
 ])('%s, the first token uses the current secret', async (_when, passed) => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: now - 2 * HOUR_MS, others: 'dropped' });
   now += passed;

@@ -3,12 +3,13 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
+import { decodeJwt, exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { Agent } from 'undici';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
 import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
+import { createRemoteVerifier } from '../../../../app/services/tokenserver/proofs/remote-verification.ts';
 import { registerWebHook } from '../../../../app/services/tokenserver/web-hook.ts';
 import { keyIdAt } from '../../../support/sync-requests.ts';
 import { ISSUER, startTokenService, type TokenService } from '../../../support/token-service.ts';
@@ -65,7 +66,7 @@ beforeEach(async () => {
       keys: createPublishedKeys(url).getKey,
       usersHost: ISSUER,
       agent,
-      now: Date.now,
+      now: () => service.clock.now,
     }),
   });
   const { app, store } = service;
@@ -81,11 +82,11 @@ beforeEach(async () => {
 });
 afterEach(() => service.close());
 
-const sign = (claims: JWTPayload, { type = 'at+jwt', by = keys, kid = 'k1', expires = '1h' } = {}) =>
+const sign = (claims: JWTPayload, { type = 'at+jwt', by = keys, kid = 'k1' } = {}) =>
   new SignJWT(claims)
     .setProtectedHeader({ alg: 'RS256', typ: type, kid })
     .setIssuedAt()
-    .setExpirationTime(expires)
+    .setExpirationTime('1h')
     .sign(by.privateKey);
 const requestToken = async (token: string, headers: Readonly<Record<string, string>> = { 'x-keyid': KEY_ID }) => {
   const { status, body } = await service.ask({ authorization: `Bearer ${token}`, ...headers });
@@ -115,16 +116,34 @@ describe('a bearer token', () => {
 
   test.each([
     ['with another scope', { ...CLAIMS, scope: 'profile' }, {}],
+    ['with a scope that extends the Sync scope', { ...CLAIMS, scope: `${SYNC_SCOPE}/bookmarks` }, {}],
+    ['with a scope that extends the Thunderbird scope', { ...CLAIMS, scope: `${THUNDERBIRD_SYNC_SCOPE}x` }, {}],
+    ['with a prefix of the Sync scope', { ...CLAIMS, scope: SYNC_SCOPE.slice(0, -1) }, {}],
+    ['without a scope', { ...CLAIMS, scope: undefined }, {}],
+    ['whose user has a host', { ...CLAIMS, sub: `${UID}@other` }, {}],
+    ['whose user has a suffix', { ...CLAIMS, sub: `${UID}:kept1` }, {}],
+    ['whose user is empty', { ...CLAIMS, sub: '' }, {}],
+    ['whose user has 65 characters', { ...CLAIMS, sub: 'a'.repeat(65) }, {}],
     ['without a user', { ...CLAIMS, sub: undefined }, {}],
     ['without a client', { ...CLAIMS, client_id: undefined }, {}],
     ['that is an id token', CLAIMS, { type: 'JWT' }],
-    ['that has expired', CLAIMS, { expires: '-1s' }],
   ])('%s is rejected', async (_what, claims, options) =>
     expect(await requestToken(await sign(claims as JWTPayload, options))).toMatchObject({
       status: 401,
       word: 'invalid-credentials',
     }),
   );
+
+  test('expires at the exact millisecond, without a call to the OAuth server', async () => {
+    const token = await sign(CLAIMS);
+    service.clock.now = Number(decodeJwt(token).exp) * 1000 - 1;
+    expect((await requestToken(token)).status).toBe(200);
+    service.clock.now += 1;
+    expect([(await requestToken(token)).word, verifications]).toEqual(['invalid-credentials', 0]);
+  });
+
+  test('with a key hash of 17 bytes is rejected', async () =>
+    expect((await requestToken(await sign(CLAIMS), { 'x-keyid': `${KEY_ID}A` })).status).toBe(400));
 
   test('that is unsigned, or uses the public key as an HMAC key, is rejected', async () => {
     const header = { typ: 'at+jwt', kid: 'k1' };
@@ -179,20 +198,21 @@ describe('a bearer token', () => {
 
   test('with keysChangedAt is accepted only with a matching key id', async () => {
     const token = await sign({ ...CLAIMS, 'fxa-keysChangedAt': 1_700_000_000_000 });
-    expect((await requestToken(token)).status).toBe(200);
     const [, state] = KEY_ID.split('-');
     for (const made of ['1700000000001', '1699999999999'])
       expect(await requestToken(token, { 'x-keyid': `${made}-${state}` })).toMatchObject({
         status: 401,
         word: 'invalid-keysChangedAt',
       });
+    expect((await requestToken(token)).status).toBe(200);
   });
 
   test('with a future key timestamp is rejected, since it would lock out the real key', async () => {
-    const later = `${Date.now() + 2 * 86_400_000}-${KEY_ID.split('-').slice(1).join('-')}`;
     const token = await sign({ ...CLAIMS, 'fxa-generation': undefined });
-    expect(await requestToken(token, { 'x-keyid': later })).toMatchObject({ status: 401, word: 'invalid-credentials' });
-    expect((await requestToken(token)).status).toBe(200);
+    service.clock.now = Number(decodeJwt(token).iat) * 1000 + 1;
+    const requestAhead = (ms: number) => requestToken(token, { 'x-keyid': keyIdAt(service.clock.now + ms) });
+    expect(await requestAhead(86_400_001)).toMatchObject({ status: 401, word: 'invalid-credentials' });
+    expect((await requestAhead(86_400_000)).status).toBe(200);
   });
 
   test('without a generation cannot move its storage token past a revocation with a future key', async () => {
@@ -202,6 +222,29 @@ describe('a bearer token', () => {
       const payload = JSON.parse(Buffer.from(String(body['id']), 'base64url').subarray(0, -32).toString());
       expect(payload.valid_at).toBe(service.clock.now - 300_000);
     }
+  });
+
+  test('passes its generation on to the storage token, which therefore works right after a revocation', async () => {
+    const { body } = await requestToken(await sign({ ...CLAIMS, 'fxa-generation': service.clock.now }));
+    expect(Buffer.from(String(body['id']), 'base64url').toString()).toContain(`"valid_at":${service.clock.now},`);
+  });
+
+  test('that is verified remotely is rejected for an old generation', async () => {
+    await requestToken(await sign(CLAIMS));
+    const body = { user: UID, client_id: 'x', scope: [SYNC_SCOPE], generation: 1_700_000_000_000 };
+    opaque.set('old', { status: 200, body });
+    expect((await requestToken('old')).word).toBe('invalid-generation');
+  });
+
+  test('is not verified remotely while 64 others are', async () => {
+    const verify = createRemoteVerifier({ url, agent });
+    const codeOf = (token: string) => verify(token, '').catch(({ code }) => code);
+    const codes = await Promise.all(Array.from({ length: 65 }, (_, index) => codeOf(String(index))));
+    expect([codes[63], codes[64], await codeOf('64')]).toEqual([
+      'INVALID_CREDENTIALS',
+      'ISSUER_UNAVAILABLE',
+      'INVALID_CREDENTIALS',
+    ]);
   });
 
   test('that is not a JWT is verified remotely and cached', async () => {
@@ -240,7 +283,7 @@ describe('when the accounts service issues the tokens', () => {
   test('unrecognized tokens are never verified remotely', async () => {
     opaque.set('deadbeef', { status: 200, body: { user: UID, client_id: 'x', scope: [SYNC_SCOPE], generation: null } });
     const unknownKey = await sign({ ...CLAIMS, iss: ISSUER_URL }, { by: untrustedKeys, kid: 'k2' });
-    for (const token of ['deadbeef', unknownKey])
+    for (const token of ['deadbeef', 'ab'.repeat(32), unknownKey])
       expect(await requestToken(token)).toMatchObject({ status: 401, word: 'invalid-credentials' });
     expect(verifications).toBe(0);
   });
@@ -274,10 +317,20 @@ describe('a signed event', () => {
     });
   });
 
-  test('is accepted if its type is unknown, but rejected if it is not authentic', async () => {
+  test("leaves other users' credentials valid", async () => {
+    const token = await sign({ ...CLAIMS, sub: 'b'.repeat(32) });
+    const { uid } = (await requestToken(token)).body;
+    await postEvent({ [CHANGED]: { changeTime: 1_700_000_000_100 } });
+    await postEvent({ [DELETED]: {} });
+    expect(await requestToken(token)).toMatchObject({ status: 200, body: { uid } });
+  });
+
+  test('revokes nothing if its type is unknown, or if it is not authentic', async () => {
+    await requestToken(await sign(CLAIMS));
     expect(await postEvent({ 'https://schemas.accounts.firefox.com/event/subscription-state-change': {} })).toBe(200);
     expect(await postEvent({ [DELETED]: {} }, { audience: 'another' })).toBe(401);
     expect(await postEvent({ [DELETED]: {} }, { issuer: 'https://another.example' })).toBe(401);
     expect(await postEvent({ [DELETED]: {} }, { by: untrustedKeys })).toBe(401);
+    expect((await requestToken(await sign(CLAIMS))).status).toBe(200);
   });
 });

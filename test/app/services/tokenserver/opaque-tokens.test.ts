@@ -1,7 +1,8 @@
 /** Tests how the token server verifies tokens of 64 hex digits with an external accounts service. */
 
 import { randomBytes } from 'node:crypto';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { setTimeout as wait } from 'node:timers/promises';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { getGlobalDispatcher } from 'undici';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
 import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
@@ -37,7 +38,10 @@ beforeEach(async () => {
       ({ code }) => code,
     );
 });
-afterEach(() => void accounts.stop());
+afterEach(() => {
+  jest.restoreAllMocks();
+  accounts.stop();
+});
 
 test('each token costs one call, whether it is valid or not', async () => {
   const tokens = [accounts.issueOpaque(UID), accounts.issueOpaque(UID, 'profile'), madeUp()];
@@ -45,6 +49,27 @@ test('each token costs one call, whether it is valid or not', async () => {
   expect(await Promise.all([...tokens, ...tokens].map((token) => verify(token)))).toEqual([...expected, ...expected]);
   expect(await Promise.all(tokens.map((token) => verify(token)))).toEqual(expected);
   expect(accounts.state.requests).toEqual(Array(3).fill('/v1/verify'));
+});
+
+test('a revoked token is rejected five minutes after its verification, even if it is in use', async () => {
+  const clock = jest.spyOn(performance, 'now').mockReturnValue(1000);
+  const token = accounts.issueOpaque(UID);
+  await verify(token);
+  accounts.state.failure = { status: 401, body: '{}' };
+  const verifyAt = async (time: number) => {
+    clock.mockReturnValue(time);
+    // The cache keeps its last reading of the clock until a timer of 1 ms has fired.
+    await wait(1);
+    return verify(token);
+  };
+  expect([await verifyAt(301_000), await verifyAt(301_001)]).toEqual([`${UID}@a`, 'INVALID_CREDENTIALS']);
+});
+
+test("a user's replaced key no longer has calls of its own", () => {
+  const limit = createVerificationLimit(() => 0);
+  for (const clientState of ['old', 'new']) limit.noteAdmitted({ email: `${UID}@a`, clientState });
+  for (let sent = 0; sent < 30; sent += 1) limit.mayCall('');
+  expect([limit.mayCall('old'), limit.mayCall('new')]).toEqual([false, true]);
 });
 
 test.each(['ab'.repeat(31), 'ab'.repeat(33), 'xy'.repeat(32)])('%s is rejected without a call', async (token) =>

@@ -130,18 +130,13 @@ describe('a request is rejected', () => {
     ['a scheme without credentials', { authorization: 'BrowserID' }, [401, 'error', 'body', '', 'Unauthorized']],
     ['an unknown scheme', { authorization: 'Basic abc' }, [401, 'error', 'body', '', 'Unsupported']],
     ['a disabled scheme', { authorization: 'Bearer abc' }, [401, 'error', 'body', '', 'Unsupported']],
-    [
-      'a malformed client state, before anything else',
-      { 'x-client-state': 'a b' },
-      [400, 'error', 'header', 'X-Client-State', 'Invalid client state value'],
-    ],
-    [
-      'a non-hex client state',
-      { 'x-client-state': 'xyz' },
-      [400, 'error', 'header', 'X-Client-State', 'Invalid client state value'],
-    ],
     ['junk', { authorization: 'BrowserID JUNK' }, [401, 'invalid-credentials', 'body', '', 'Unauthorized']],
   ])('for %s', async (_what, headers, expected) => expect(await refusal(headers)).toEqual(expected));
+
+  test.each(['a b', 'xyz', `${STATE}aa`])('for the client state %s, before anything else', async (state) => {
+    const expected = [400, 'error', 'header', 'X-Client-State', 'Invalid client state value'];
+    expect(await refusal({ 'x-client-state': state })).toEqual(expected);
+  });
 
   test('with WWW-Authenticate naming the expected scheme', async () =>
     expect((await service.ask({ authorization: 'Basic abc' })).headers['www-authenticate']).toBe('BrowserID'));
@@ -203,8 +198,12 @@ describe('a failed assertion gets the right response and metric', () => {
     expect(await refusal({ authorization: 'BrowserID a.b.c~d' })).toEqual(unauthorized('invalid-credentials'));
     expect(counted()).toEqual(['token.assertion.invalid_assertion']);
   });
-  test('for expiry, which clients use to correct their clocks', async () => {
-    const authorization = `BrowserID ${service.assertion({ expiresAt: service.clock.now - 1 })}`;
+  test.each([
+    [0, 1],
+    [1, 0],
+  ])('for expiry, with %i ms left of it and %i of its certificate', async (ms, certificateMs) => {
+    const { now } = service.clock;
+    const authorization = `BrowserID ${service.assertion({ expiresAt: now + ms, claims: { exp: now + certificateMs } })}`;
     expect(await refusal({ authorization })).toEqual(unauthorized('invalid-timestamp'));
     expect(counted()).toEqual(['token.assertion.expired_signature_error']);
   });
@@ -226,6 +225,7 @@ describe('a failed assertion gets the right response and metric', () => {
     ['a session that is not confirmed', { 'fxa-tokenVerified': false }, 'invalid-credentials', 'Unauthorized'],
     ['a null fxa-tokenVerified', { 'fxa-tokenVerified': null }, 'invalid-credentials', 'Unauthorized'],
     ['a null generation', { 'fxa-generation': null }, 'invalid-generation', 'Unauthorized'],
+    ['a negative generation', { 'fxa-generation': -1 }, 'invalid-generation', 'Unauthorized'],
     ['a string generation', { 'fxa-generation': '5' }, 'invalid-generation', 'Unauthorized'],
     ['a non-numeric keysChangedAt', { 'fxa-keysChangedAt': [] }, 'invalid-credentials', 'invalid keysChangedAt'],
   ])('for %s', async (_what, claims, word, description) =>
@@ -362,6 +362,7 @@ describe('operators may', () => {
     expect((await service.ask({ ...signed(), 'x-conditions-accepted': '1' })).status).toBe(200);
   });
   test('enable CORS', async () => {
+    expect((await service.ask(signed())).headers).not.toHaveProperty('access-control-allow-origin');
     await restart({ cors: true });
     const asked = await service.app.inject({ method: 'OPTIONS', url: '/1.0/sync/1.5' });
     expect([asked.statusCode, asked.headers['access-control-allow-origin']]).toEqual([204, '*']);
