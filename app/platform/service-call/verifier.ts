@@ -12,7 +12,7 @@ const SKEW_SECONDS_MAX = 60;
 const EMPTY = Buffer.alloc(0);
 
 /** A call without a valid signature. The message says which check failed, for the caller's log. */
-export class CallRefused extends Error {
+class CallRefused extends Error {
   override readonly name = 'CallRefused';
   readonly statusCode = 401;
 }
