@@ -1,5 +1,5 @@
 /**
- * An in-process accounts service with a real webhead, keysigner and store. It uses cheap password hashing and a fake
+ * An in-process accounts service with a real webhead, keysigner and store. It uses cheap password hashing and one fake
  * clock.
  */
 
@@ -170,10 +170,11 @@ async function startKeysigner(domain: string, now: () => number) {
       maxDurationMs: 86_400_000,
       url,
       webheadSecrets: PAIR,
+      // These refill in real time, so that they never block a test whose clock stands still.
       perUid: createRateLimit({ burst: 1000, perMinute: 1000, keysMax: 1000, now: Date.now }),
       perCaller: createRateLimit({ burst: 1000, perMinute: 1000, keysMax: 10, now: Date.now }),
       signaturesMax: 100,
-      now: Date.now,
+      now,
       drainMs: 0,
     });
   // The Hawk signature covers the port, so find a free port before creating the server.
@@ -184,7 +185,7 @@ async function startKeysigner(domain: string, now: () => number) {
   const url = `http://127.0.0.1:${port}`;
   const app = make(url);
   await app.listen({ host: '127.0.0.1', port });
-  const caller = createServiceCaller({ url, secrets: PAIR, connectionsMax: 4, callsMax: 100, timeoutMs: 30_000 });
+  const caller = createServiceCaller({ url, secrets: PAIR, connectionsMax: 4, callsMax: 100, timeoutMs: 30_000, now });
   return {
     client: createKeysignerClient({ caller, certificateCaller: caller, signaturesMax: 256, now, log: SILENT }),
     close: async () => {

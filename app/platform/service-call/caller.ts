@@ -75,6 +75,8 @@ interface ServiceCallerOptions {
   readonly log?: Log;
   /** @default the system's resolver */
   readonly resolve?: FailoverPoolOptions['resolve'];
+  /** The clock that dates the signatures. @default Date.now */
+  readonly now?: () => number;
 }
 
 const CONTENT_TYPE = 'application/json';
@@ -120,7 +122,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
 
   const sign = (method: string, resource: string, body: string | undefined) => {
     const hash = hawkPayloadHash(body === undefined ? '' : CONTENT_TYPE, body ?? '');
-    const ts = Math.floor(Date.now() / 1000);
+    const ts = Math.floor((options.now ?? Date.now)() / 1000);
     nonceCounter += 1;
     const nonce = noncePrefix + nonceCounter.toString(36);
     const mac = hawkMac(key, { ts, nonce, method, resource, host: hostname, port, hash });

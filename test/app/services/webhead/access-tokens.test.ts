@@ -30,7 +30,7 @@ test('an access token with a wrong key, algorithm, issuer, type, expiry or user 
       hmac: await jwt({}, { alg: 'HS256' }).sign(Buffer.from(publicKey.export({ type: 'spki', format: 'pem' }))),
       otherIssuer: await jwt({ iss: 'https://another.example' }).sign(privateKey),
       idToken: await jwt({}, { typ: 'JWT' }).sign(privateKey),
-      expired: await jwt({ exp: accounts.fixture.clock.now / 1000 - 1 }).sign(privateKey),
+      expired: await jwt({ exp: accounts.fixture.clock.now / 1000 }).sign(privateKey),
       otherUser: await jwt({ sub: '00'.repeat(16) }).sign(privateKey),
     };
     const accepted: string[] = [];
@@ -49,7 +49,8 @@ test('an access token that was accepted is rejected once its key is withdrawn, i
     const { keysigner, reader } = accounts.service;
     const published = await keysigner.publishedKeys();
     const { n = '' } = newKeys().publicKey.export({ format: 'jwk' });
-    const valid = { tokenKeys: published.tokenKeys, now: accounts.fixture.clock.now, hasSession: true };
+    const expiresAt = accounts.fixture.clock.now + 21_600_000;
+    const valid = { tokenKeys: published.tokenKeys, now: expiresAt - 1, hasSession: true };
     let state = valid;
     const { granted } = createAccessTokens({
       ...accounts.service,
@@ -62,11 +63,11 @@ test('an access token that was accepted is rejected once its key is withdrawn, i
     });
     for (const change of [
       { tokenKeys: published.tokenKeys.map((key) => ({ ...key, n })) },
-      { now: Number(decodeJwt(token).exp) * 1000 },
+      { now: expiresAt },
       { hasSession: false },
     ]) {
       state = valid;
-      expect(await granted(token, CONTEXT)).toBeDefined();
+      expect((await granted(token, CONTEXT))?.account.uid).toBe(user.uid);
       state = { ...valid, ...change };
       expect(await granted(token, CONTEXT)).toBeUndefined();
     }

@@ -32,7 +32,7 @@ describe('a certificate', () => {
     expect(read(header)).toEqual({ alg: 'RS256', kid: expect.any(String) });
     const claims = read(payload);
     // The keysigner uses the real clock, because it also checks the timestamps of incoming calls.
-    expect(Math.abs(claims.iat + 10_000 - Date.now())).toBeLessThan(60_000);
+    expect(claims.iat).toBe(accounts.fixture.clock.now - 10_000);
     expect(claims).toEqual({
       iss: 'accounts.example:9000',
       iat: expect.any(Number),
