@@ -139,7 +139,7 @@ export function describeStoreConformance(
       const second = await create({ preVerified: false });
       expect(second.uid).not.toBe(first.uid);
       expect(await sessionOf(first.session.sessionToken)).toBeUndefined();
-      expect(await sessionOf(second.session.sessionToken)).toBeDefined();
+      expect(await sessionOf(second.session.sessionToken)).toHaveProperty('account.uid', second.uid);
       expect(await fixture.reader.accountByUid(first.uid, CONTEXT)).toBeUndefined();
     });
 
@@ -151,7 +151,7 @@ export function describeStoreConformance(
       const after = await fixture.reader.accountByEmail(normalized, CONTEXT);
       expect(after?.generation).toBe((before?.generation ?? 0) + 1);
       expect(after?.createdAt).toBe(fixture.clock.now);
-      expect(await sessionOf(session.sessionToken)).toBeDefined();
+      expect(await sessionOf(session.sessionToken)).toHaveProperty('account.uid', after?.uid);
     });
 
     test('replacing and verifying the same account cannot both succeed', async () => {
@@ -236,7 +236,7 @@ export function describeStoreConformance(
       expect(after?.keysChangedAt).toBe(after?.generation);
       expect(after?.keysChangedAt).toBeGreaterThan(before?.keysChangedAt ?? 0);
       expect(await sessionOf(created.session.sessionToken)).toBeUndefined();
-      expect(await sessionOf(set.session?.sessionToken ?? '')).toBeDefined();
+      expect(await sessionOf(set.session?.sessionToken ?? '')).toHaveProperty('account.uid', created.uid);
       expect((await fetchKeys(set.session?.keyFetchToken ?? '')).outcome).toBe('keys');
     });
 
@@ -375,7 +375,7 @@ export function describeStoreConformance(
     });
 
     it('a session can revoke only sessions of its own account', async () => {
-      const { session } = await create();
+      const { uid, session } = await create();
       const stranger = await create({ email: emailOf('stranger') });
       const second = await login();
       if (second.outcome !== 'session') throw new Error(second.outcome);
@@ -386,8 +386,8 @@ export function describeStoreConformance(
       expect((await end(stranger.session.sessionToken)).outcome).toBe('invalid-token');
       expect((await end(second.session.sessionToken)).outcome).toBe('destroyed');
       expect(await sessionOf(second.session.sessionToken)).toBeUndefined();
-      expect(await sessionOf(stranger.session.sessionToken)).toBeDefined();
-      expect(await sessionOf(session.sessionToken)).toBeDefined();
+      expect(await sessionOf(stranger.session.sessionToken)).toHaveProperty('account.uid', stranger.uid);
+      expect(await sessionOf(session.sessionToken)).toHaveProperty('account.uid', uid);
     });
 
     it('deleting an account hides it, frees its email and revokes its tokens', async () => {
@@ -416,8 +416,8 @@ export function describeStoreConformance(
       expect((await fixture.writer.touchSession({ proof: touch, request: CONTEXT })).outcome).toBe('touched');
       fixture.clock.now += 2;
       expect(await sessionOf(idle.session.sessionToken)).toBeUndefined();
-      expect(await sessionOf(used.session.sessionToken)).toBeDefined();
-      expect(await sessionOf(held.session.sessionToken)).toBeDefined();
+      expect(await sessionOf(used.session.sessionToken)).toHaveProperty('account.uid', idle.uid);
+      expect(await sessionOf(held.session.sessionToken)).toHaveProperty('account.uid', idle.uid);
     });
 
     it('emits events once and in order, and resumes from a cursor', async () => {

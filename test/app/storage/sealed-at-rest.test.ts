@@ -25,7 +25,7 @@ test('the database files contain no account secret in any encoding', async () =>
   if (sent.outcome !== 'sent') throw new Error(sent.outcome);
   secrets.set('token in a mail that waits', Buffer.from(sent.passwordForgotToken, 'hex'));
   await fixture.queue.stop();
-  expect(await fixture.store.mailFailedAt({ uid, kind: 'reset-password' })).toBeDefined();
+  expect(await fixture.store.mailFailedAt({ uid, kind: 'reset-password' })).toBe(fixture.clock.now);
   const files = [file, `${file}-wal`];
   const dump = Buffer.concat(await Promise.all(files.map((path) => readFile(path))));
   // Positive control: a plaintext value must be found.

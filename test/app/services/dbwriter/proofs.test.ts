@@ -158,7 +158,7 @@ test('a bounce deletes an unverified account but not a verified one', async () =
   for (const email of ['NEW@example.org', EMAIL, 'nobody@example.org'])
     await handleBounce({ kind: 'bounce', email }, deps);
   expect(await fixture.reader.accountByEmail('new@example.org', CONTEXT)).toBeUndefined();
-  expect(await fixture.reader.accountByEmail(EMAIL, CONTEXT)).toBeDefined();
+  expect(await fixture.reader.accountByEmail(EMAIL, CONTEXT)).toMatchObject({ email: EMAIL, verified: true });
 });
 
 describe('the HTTP server', () => {

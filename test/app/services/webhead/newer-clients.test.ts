@@ -142,10 +142,9 @@ describe('a device', () => {
       name: 'Firefox for Android',
       pushEndpointExpired: false,
     });
-    expect(await post('/v1/account/device', { availableCommands: null }, phone)).toMatchObject({
-      name: 'Firefox for Android',
-      availableCommands: {},
-    });
+    expect(await post('/v1/account/device', { availableCommands: null }, phone)).toEqual(
+      expect.objectContaining({ name: 'Firefox for Android', availableCommands: {} }),
+    );
     const registered = await post('/v1/account/device', { name: null, type: null }, { ...session, ...LINUX });
     expect(registered).toMatchObject({ status: 200, name: 'Firefox, Linux', type: 'desktop' });
   });

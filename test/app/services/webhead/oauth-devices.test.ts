@@ -37,13 +37,14 @@ test('a mobile client updates its device without an id and always gets the full 
   // Firefox for Android rejects a device that lacks any of these fields.
   const whole = { name: 'Telephone', type: 'mobile', availableCommands: {}, pushEndpointExpired: false };
   const { id, ...registered } = await put({ name: 'Telephone', type: 'mobile' });
-  expect(registered).toMatchObject({ status: 200, ...whole });
+  expect(registered).toEqual(expect.objectContaining({ status: 200, ...whole }));
   const availableCommands = { 'https://identity.mozilla.com/cmd/open-uri': 'its key' };
   expect(await put({ availableCommands })).toMatchObject({ status: 200, ...whole, id, availableCommands });
   expect(await put({ name: 'Phone' })).toMatchObject({ status: 200, ...whole, id, name: 'Phone', availableCommands });
   expect(await put({ name: 'Telephone', type: 'mobile' })).toMatchObject({ status: 200, id, availableCommands });
   const listed = await get('/v1/account/devices', bearer(token));
-  expect(listed).toMatchObject([{ ...whole, id, availableCommands, isCurrentDevice: true, location: {} }]);
+  expect(listed).toMatchObject([{ ...whole, id, availableCommands, isCurrentDevice: true }]);
+  expect(listed).toHaveProperty('0.location', {});
 });
 
 test('a refresh token without a Sync scope cannot manage devices', async () => {

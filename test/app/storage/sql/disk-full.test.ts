@@ -38,7 +38,9 @@ test('a full database rolls back the operation, keeps serving reads, and recover
   expect(await store.accountByUid(accountOf(number).uid, REQUESTER)).toBeUndefined();
   const storedEvents = await store.eventsAfter(undefined, 10_000);
   expect(storedEvents).toHaveLength(5 * (number - 1));
-  expect(await store.accountByUid(accountOf(number - 1).uid, REQUESTER)).toBeDefined();
+  expect(await store.accountByUid(accountOf(number - 1).uid, REQUESTER)).toMatchObject({
+    email: accountOf(number - 1).email,
+  });
   // This replacement fails after it has cleared the old account's row.
   const next = accountOf(2000, { normalizedEmail: old.normalizedEmail });
   const events = Array.from({ length: 500 }, () => eventOf('verified', next));
