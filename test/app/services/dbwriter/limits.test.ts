@@ -12,9 +12,11 @@ import {
   countHit,
   STATUS_RULE,
 } from '../../../../app/services/dbwriter/limits/rules.ts';
+import type { LimitedAction } from '../../../../app/storage/commands/limit-commands.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { LimitRecord } from '../../../../app/storage/records.ts';
 import { openStoreFixture, type StoreFixture } from '../../../support/store-fixture.ts';
+import { accountOf } from '../../storage/records.ts';
 
 const MAIL = { to: 'me@example.org', kind: 'reset-password', generation: 1 } as const;
 
@@ -207,3 +209,104 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
     }),
     { seed: 1, numRuns: 100 },
   ));
+
+describe('each limit', () => {
+  const owner = { clientAddress: '192.0.2.1', email: 'me@example.org' };
+  const otherAddress = { ...owner, clientAddress: '198.51.100.1' };
+  const otherEmail = { ...owner, email: 'other@example.org' };
+  const clock = { now: 1 };
+  let limits: Limits;
+  beforeEach(() => {
+    const accountByEmail = async (email: string) => accountOf(1, { email, generation: 1 });
+    const store = { ...memoryLimits(), accountByEmail };
+    limits = createLimits({ store, now: () => clock.now, enabled: true, lockout: true, hashKey: Buffer.alloc(32) });
+  });
+  const isAllowed = async (action: LimitedAction, caller = owner) =>
+    (await limits.check({ action, ...caller })).outcome === 'allowed';
+  const repeat = async (count: number, step: () => Promise<unknown>) => {
+    for (let done = 0; done < count; done += 1) await step();
+  };
+
+  test.each<[LimitedAction, number, 'address' | 'email']>([
+    ['accountStatusCheck', 5, 'address'],
+    ['accountCreate', 100, 'address'],
+    ['recoveryEmailResendCode', 100, 'address'],
+    ['passwordForgotSendCode', 100, 'address'],
+    ['passwordForgotResendCode', 100, 'address'],
+    ['accountUnlockResendCode', 100, 'address'],
+    ['createAuthorizationCode', 100, 'email'],
+    ['sendDeviceCommand', 100, 'email'],
+    ['notifyDevices', 100, 'email'],
+    ['changeSecurity', 100, 'email'],
+    ['accountDestroy', 3, 'email'],
+    ['passwordChange', 3, 'email'],
+  ])(
+    'allows %s for an unverified account %d times per %s, then blocks for 15 minutes',
+    async (action, quota, scope) => {
+      await repeat(quota - 1, () => isAllowed(action));
+      clock.now += 899_999;
+      expect([await isAllowed(action), await isAllowed(action, { ...owner, email: 'ME@example.org' })]).toEqual([
+        true,
+        false,
+      ]);
+      expect(await isAllowed(action, otherAddress)).toBe(scope === 'address');
+      expect(await isAllowed(action, otherEmail)).toBe(scope === 'email');
+      clock.now += 899_999;
+      expect(await isAllowed(action)).toBe(false);
+      clock.now += 1;
+      expect(await isAllowed(action)).toBe(true);
+    },
+  );
+
+  test.each<[LimitedAction, string]>([
+    ['recoveryEmailResendCode', 'verify-email'],
+    ['passwordForgotSendCode', 'reset-password'],
+    ['passwordForgotResendCode', 'reset-password'],
+    ['accountUnlockResendCode', 'unlock-account'],
+  ])('blocks %s after three %s emails, for that recipient only', async (action, kind) => {
+    await repeat(3, () => limits.takeMailAllowance({ ...MAIL, kind }));
+    expect([await isAllowed(action), await isAllowed(action, otherEmail)]).toEqual([false, true]);
+  });
+
+  test.each(['accountLogin', 'accountDestroy', 'passwordChange'] as const)(
+    'blocks %s after three wrong passwords, even just after a recovery',
+    async (action) => {
+      await limits.recordRecovery(owner);
+      await repeat(3, () => limits.recordFailure(owner));
+      expect(await isAllowed(action)).toBe(false);
+      expect(await limits.checkGuess(owner, async () => 'checked')).toEqual({
+        outcome: 'too-many-guesses',
+        retryAfterSeconds: 900,
+      });
+    },
+  );
+
+  test('allows five password changes per account', async () => {
+    await repeat(4, () => limits.countPasswordChange(owner.email));
+    expect(await limits.countPasswordChange(owner.email)).toBe(0);
+    expect(await limits.countPasswordChange('ME@example.org')).toBe(900);
+    expect(await limits.countPasswordChange(otherEmail.email)).toBe(0);
+  });
+
+  test.each([
+    [3_599_999, false],
+    [3_600_000, true],
+  ])('%d ms after a recovery, locks that account at the 21st failure: %s', async (elapsedMs, lock) => {
+    await limits.recordRecovery(owner);
+    clock.now += elapsedMs;
+    await limits.recordRecovery(otherEmail);
+    await repeat(20, () => limits.recordFailure(otherAddress));
+    expect(await limits.recordFailure(otherAddress)).toEqual({ lock });
+    expect(await limits.guessDelay(owner)).toBe(0);
+    expect(await limits.guessDelay({ ...owner, clientAddress: '203.0.113.1' })).toBe(lock ? 0 : 900);
+  });
+
+  test('remembers a device for seven days, separately for each account', async () => {
+    const isNew = (uid: string) => limits.isNewDevice({ uid, clientAddress: owner.clientAddress, device: 'Firefox' });
+    await isNew('aa');
+    clock.now += 7 * 86_400_000 - 1;
+    expect([await isNew('aa'), await isNew('bb')]).toEqual([false, true]);
+    clock.now += 1;
+    expect(await isNew('aa')).toBe(true);
+  });
+});
