@@ -63,28 +63,30 @@ export function describePruning(name: string, open: () => Promise<StoreBacking>)
       expect(await pruned(CREATED_AT + 500)).toBe(0);
       expect(await pruned(CREATED_AT + 501)).toBe(3);
       expect(await store.sessionWithAccount(session.storedId, REQUESTER)).toBeUndefined();
-      expect(await store.accountByUid(account.uid, REQUESTER)).toBeDefined();
+      expect(await store.accountByUid(account.uid, REQUESTER)).toMatchObject({ uid: account.uid });
     });
 
     test('removes unused tokens after their lifetime, and key fetch tokens after the idle timeout', async () => {
-      const kinds = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken', 'passwordForgotToken'] as const;
-      for (const [index, kind] of kinds.entries())
-        await store.createOneTimeToken(tokenOf(kind, index, account), account);
-      const left = async () => {
-        const found = await Promise.all(
-          kinds.map((kind, index) =>
-            store.oneTimeTokenWithAccount(kind, tokenOf(kind, index, account).storedId, REQUESTER),
-          ),
-        );
-        return found.map((token) => token !== undefined);
-      };
-      expect(await pruned(CREATED_AT + 1500)).toBe(0);
-      await pruned(CREATED_AT + 1501);
-      expect(await left()).toEqual([false, true, true, true]);
-      await pruned(CREATED_AT + 15 * 60_000 + 501);
-      expect(await left()).toEqual([false, false, false, true]);
-      await pruned(CREATED_AT + 60 * 60_000 + 501);
-      expect(await left()).toEqual([false, false, false, false]);
+      const steps = [
+        { lifetimeMs: 1000, tokens: [tokenOf('keyFetchToken', 1, account)] },
+        { lifetimeMs: 600_000, tokens: [tokenOf('authorizationCode', 2, account)] },
+        {
+          lifetimeMs: 900_000,
+          tokens: [
+            tokenOf('passwordChangeToken', 3, account),
+            tokenOf('accountResetToken', 4, account),
+            tokenOf('pendingSession', 5, account),
+          ],
+        },
+        { lifetimeMs: 3_600_000, tokens: [tokenOf('passwordForgotToken', 6, account)] },
+      ];
+      for (const token of steps.flatMap(({ tokens }) => tokens)) await store.createOneTimeToken(token, account);
+      for (const { lifetimeMs, tokens } of steps) {
+        expect(await pruned(CREATED_AT + lifetimeMs + 500)).toBe(0);
+        expect(await pruned(CREATED_AT + lifetimeMs + 501)).toBe(tokens.length);
+        for (const { kind, storedId } of tokens)
+          expect(await store.oneTimeTokenWithAccount(kind, storedId, REQUESTER)).toBeUndefined();
+      }
     });
 
     test('removes device messages only after 30 days', async () => {
@@ -99,6 +101,7 @@ export function describePruning(name: string, open: () => Promise<StoreBacking>)
     test('removes only expired counters and old events', async () => {
       const counted = { hits: 1, windowStartedAt: CREATED_AT, blockedUntil: 0, expiresAt: CREATED_AT + 100 };
       await store.changeLimit('a', { now: CREATED_AT, change: () => counted });
+      expect(await pruned(CREATED_AT + 100)).toBe(0);
       await emitLogin(CREATED_AT);
       await emitLogin(CREATED_AT + 3 * HOUR_MS);
       expect(await store.prune({ ...KEEP, sessionIdleMs: 9 * HOUR_MS, now: CREATED_AT + 3 * HOUR_MS })).toBe(2);
@@ -148,7 +151,7 @@ export function describePruning(name: string, open: () => Promise<StoreBacking>)
       expect(await fixture.store.prune({ ...keep, now: clock.now })).toBe(0);
       const touch = proofOf('sessionToken', sessionToken, 'GET', '/v1/recovery_email/status');
       expect((await writer.touchSession({ proof: touch, request: CONTEXT })).outcome).toBe('touched');
-      expect(await reader.accountByEmail('idle3@example.org', CONTEXT)).toBeDefined();
+      expect(await reader.accountByEmail('idle3@example.org', CONTEXT)).toMatchObject({ email: 'idle3@example.org' });
       expect(await fixture.store.eventsAfter(undefined, 10)).toEqual([]);
       await fixture.close();
     });
