@@ -5,6 +5,7 @@ import { trimAcceptLanguage } from '../../../../app/domain/accounts/accept-langu
 import { isEmailAddress, normalizeEmail } from '../../../../app/domain/accounts/email-address.ts';
 import { compareGeneration, nextGeneration } from '../../../../app/domain/accounts/generation.ts';
 import { isSessionIdle, isTokenExpired, ttlSeconds } from '../../../../app/domain/accounts/lifetimes.ts';
+import { isRedirectUrl } from '../../../../app/domain/accounts/redirect-url.ts';
 import { isServiceError, SERVICE_ERRORS, serviceError } from '../../../../app/domain/accounts/service-errors.ts';
 import { parseUserAgent } from '../../../../app/domain/accounts/user-agent.ts';
 
@@ -163,4 +164,17 @@ describe('User-Agent parsing returns common application and OS names', () => {
     ['Mozilla/5.0', undefined, undefined],
     ['', undefined, undefined],
   ])('%s', (userAgent, program, system) => expect(parseUserAgent(userAgent)).toEqual({ program, system }));
+});
+
+test.each([
+  ['https://example.org/', true],
+  ['http://sync.example.org:8080/', true],
+  ['https://notexample.org/', false],
+  ['https://sync.example.org.other.example/', false],
+  ['https://example.org@other.example/.example.org', false],
+  ['javascript://example.org/', false],
+  ['xhttps://example.org/', false],
+  ['//example.org/', false],
+])('%s is a redirect within example.org: %s', (url, expected) => {
+  expect(isRedirectUrl(url, 'example.org')).toBe(expected);
 });

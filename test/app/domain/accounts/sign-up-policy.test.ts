@@ -18,6 +18,7 @@ test.each([
   'bo@example.com.evil.example',
   'bo@evil.example@example.com',
   'bo%evil.example@example.com',
+  'evil.example!bo@example.com',
 ])('%s may not sign up', (email) => expect(maySignUp(email, ALLOWED)).toBe(false));
 
 test.each(['ana', '*.example.org', 'ana@', 'https://example.org'])('the error names the entry %s', (entry) =>

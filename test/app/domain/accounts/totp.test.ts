@@ -1,5 +1,6 @@
 /** Tests TOTP against the RFC's vectors, and the limit on guesses. */
 
+import { randomBytes } from 'node:crypto';
 import { expect, test } from '@jest/globals';
 import { toBase32 } from '../../../../app/domain/accounts/base32.ts';
 import {
@@ -47,4 +48,35 @@ test('doubles the block from the fifth wrong code, up to a day', () => {
     return codeBlockSeconds(factor, 'totp', 0);
   });
   expect([...blocks.slice(0, 7), blocks.at(-1)]).toEqual([0, 0, 0, 0, 60, 120, 240, 86_400]);
+});
+
+test('rejects a code whose step, or a later one, has been used', () => {
+  const { factor } = attempt('287082', 29);
+  expect(['755224', '287082', '359152'].map((code) => attempt(code, 30, factor).isCorrect)).toEqual([
+    false,
+    false,
+    true,
+  ]);
+});
+
+test('counts the failures of each kind separately, until a correct code', () => {
+  const failures = { totp: { count: 4, at: 0 }, backup: { count: 9, at: 0 } };
+  const { factor } = attempt('000000', 1, { ...FACTOR, failures });
+  expect([60_999, 61_000].map((now) => codeBlockSeconds(factor, 'totp', now))).toEqual([1, 0]);
+  expect([59_999, 60_000].map((now) => codeBlockSeconds(factor, 'backup', now))).toEqual([1, 0]);
+  expect(attempt('287082', 59, factor).factor.failures).toStrictEqual({});
+});
+
+test('a reset uses up only its own backup code, and new codes replace all old ones', () => {
+  const { factor, codes } = withNewBackupCodes(FACTOR, randomBytes);
+  const use = (current: typeof factor, code = '') =>
+    tryCode(current, { kind: 'backup', code, storedId: 'aa', now: 0, keepsLastCode: true });
+  const validIn = (current: typeof factor) => codes.filter((code) => use(current, code).isCorrect);
+  expect(validIn(use(factor, codes[1]).factor)).toEqual(codes.toSpliced(1, 1));
+  expect(validIn(withNewBackupCodes(factor, randomBytes).factor)).toEqual([]);
+});
+
+test('remembers the last eight tokens that passed', () => {
+  const passedBy = ['1', '2', '3', '4', '5', '6', '7', '8'];
+  expect(attempt('287082', 59, { ...FACTOR, passedBy }).factor.passedBy.join(' ')).toBe('2 3 4 5 6 7 8 aa');
 });
