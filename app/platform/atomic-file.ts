@@ -27,7 +27,11 @@ interface AtomicWriteOptions {
 }
 
 /** Writes a file in a folder that exists. A symlink at `path` is replaced, not followed. */
-export async function writeFileAtomically(path: string, text: string, options: AtomicWriteOptions = {}): Promise<void> {
+export async function writeFileAtomically(
+  path: string,
+  content: string | Uint8Array,
+  options: AtomicWriteOptions = {},
+): Promise<void> {
   const { mode = 0o666, setAccess, replace = true, isOnlyWriter = false } = options;
   const randomPart = isOnlyWriter ? '' : `.${randomBytes(6).toString('hex')}`;
   const temporary = `${path}${randomPart}${TEMPORARY_SUFFIX}`;
@@ -37,7 +41,7 @@ export async function writeFileAtomically(path: string, text: string, options: A
   try {
     try {
       await setAccess?.(file);
-      await file.writeFile(text);
+      await file.writeFile(content);
       await file.sync();
     } finally {
       await file.close();

@@ -1,14 +1,14 @@
 /** Starts the system's Firefox against our accounts server, with all external network access blocked. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { appendFile, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { type Browser, connect, type Page } from 'puppeteer-core';
 import { acceptCertificate, type ServerCertificate } from '../../app/cli/firefox/certificate.ts';
 import { findFirefox } from '../../app/cli/firefox/installed.ts';
-import { NO_WELCOME_PAGES, writePreferences } from '../../app/cli/firefox/profile.ts';
+import { NO_WELCOME_PAGES } from '../../app/cli/firefox/profile.ts';
 import { accountPreferences, type Preferences, userJsFile } from '../../app/platform/firefox-preferences.ts';
 import { type OpenedFirefox, openByCommand } from './firefox-command.ts';
 import { type FirefoxInternals, internalsOf } from './firefox-internals.ts';
@@ -111,8 +111,8 @@ async function launchDirectly(
   variables: NodeJS.ProcessEnv,
   { accountsUrl, certificate, userJs, program = findFirefox() ?? 'firefox' }: TestFirefoxOptions,
 ): Promise<OpenedFirefox> {
-  await writePreferences(folder, preferences);
-  await appendFile(join(folder, 'user.js'), userJs ?? userJsFile(accountPreferences(accountsUrl)).text);
+  const serverLines = userJs ?? userJsFile(accountPreferences(accountsUrl)).text;
+  await writeFile(join(folder, 'user.js'), userJsFile(preferences).text + serverLines);
   if (certificate !== undefined) await acceptCertificate(folder, certificate);
   const child = spawn(program, [...AUTOMATION_FLAGS, '--no-remote', '--profile', folder], {
     stdio: ['ignore', 'ignore', 'pipe'],

@@ -1,8 +1,8 @@
 /** Adds a certificate exception to a Firefox profile, for servers without a publicly trusted certificate. */
 
 import { X509Certificate } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceLines } from './profile.ts';
 
 /** The OID of SHA-256, as written in `cert_override.txt`. */
 const SHA256_OID = 'OID.2.16.840.1.101.3.4.2.1';
@@ -13,7 +13,7 @@ export interface ServerCertificate {
   readonly urls: readonly string[];
 }
 
-/** Writes an exception for each server, as if the user had accepted the certificate. */
+/** Writes an exception for each server, as if the user had accepted the certificate. Other servers keep theirs. */
 export async function acceptCertificate(
   profileFolder: string,
   { certificatePem, urls }: ServerCertificate,
@@ -22,5 +22,6 @@ export async function acceptCertificate(
   const servers = new Set(urls.map((url) => new URL(url)).map(({ hostname, port }) => `${hostname}:${port || 443}`));
   // Every field, including the last, is followed by a tab.
   const lines = [...servers].map((server) => `${server}:\t${SHA256_OID}\t${fingerprint256}\t\n`);
-  await writeFile(join(profileFolder, 'cert_override.txt'), lines.join(''));
+  const isOutdated = (line: string): boolean => [...servers].some((server) => line.startsWith(`${server}:\t`));
+  await replaceLines(join(profileFolder, 'cert_override.txt'), isOutdated, lines.join(''));
 }

@@ -11,7 +11,7 @@ export function firefoxCommand(): Command {
     .option('--data <folder>', 'data folder of a box running on this host (default: data)')
     .option(
       '--profile <folder>',
-      'profile to create or reuse (default: a temporary profile, deleted when the browser exits)',
+      'profile to create or reuse; the server is added to its user.js (default: a temporary profile, deleted when the browser exits)',
     )
     .action(async (options: FirefoxOptions) => {
       // Imported lazily to keep `--help` fast.

@@ -11,7 +11,6 @@ import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { defaultDataFolder } from '../options.ts';
 import { findFirefox } from './installed.ts';
-import { NO_WELCOME_PAGES } from './profile.ts';
 import { runFirefox } from './run.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;
@@ -36,7 +35,7 @@ export async function openFirefox({ url, data, profile }: FirefoxOptions): Promi
   await runFirefox({
     program,
     profileFolder: profile && resolve(profile),
-    preferences: { ...NO_WELCOME_PAGES, ...preferences },
+    preferences,
     certificate: certificatePem ? { certificatePem, urls } : undefined,
     page: 'about:preferences#sync',
   });

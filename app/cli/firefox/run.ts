@@ -7,7 +7,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Preferences } from '../../platform/firefox-preferences.ts';
 import { acceptCertificate, type ServerCertificate } from './certificate.ts';
-import { writePreferences } from './profile.ts';
+import { NO_WELCOME_PAGES, writePreferences } from './profile.ts';
 
 /**
  * Flags for starting a separate Firefox instance. On Windows, the launcher must also be told to wait for the browser.
@@ -32,7 +32,9 @@ export async function runFirefox(options: RunFirefoxOptions): Promise<void> {
   const folder = profileFolder ?? (await mkdtemp(join(temporaryFolder(), 'picl-idp-firefox-')));
   try {
     await mkdir(folder, { recursive: true });
-    await writePreferences(folder, preferences);
+    // Firefox copies `user.js` into `prefs.js`, over the user's own choices.
+    const isNew = !existsSync(join(folder, 'prefs.js'));
+    await writePreferences(folder, isNew ? { ...NO_WELCOME_PAGES, ...preferences } : preferences);
     if (certificate !== undefined) await acceptCertificate(folder, certificate);
     await runUntilExit(program, [...SEPARATE_INSTANCE_FLAGS, '--profile', folder, page]);
   } finally {

@@ -1,14 +1,25 @@
 /** Tests `picl-idp firefox` with a fake browser that records its arguments and profile. */
 
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openCertificate } from '../../../app/box/network/certificate.ts';
 import { findFirefox } from '../../../app/cli/firefox/installed.ts';
+import { runFirefox } from '../../../app/cli/firefox/run.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -20,6 +31,8 @@ cat "$3/user.js" "$3/cert_override.txt" >>"$SEEN_FILE" 2>/dev/null
 echo "its last words" >&2
 exit "\${EXIT_CODE:-0}"
 `;
+
+const MARKER = ' // added by picl-idp firefox';
 
 const folder = tempDir();
 let server: Server;
@@ -53,8 +66,9 @@ test('opens the sign-in page with the server configured, and removes the tempora
   expect((await open(['--url', `${url}/`])).code).toBe(0);
   const seen = readFileSync(join(folder, 'seen'), 'utf8').split('\n');
   expect(seen[0]).toBe('opens about:preferences#sync');
-  expect(seen).toContain(`user_pref("identity.fxaccounts.autoconfig.uri", "${url}");`);
-  expect(seen).toContain('user_pref("identity.fxaccounts.allowHttp", true);');
+  expect(seen).toContain(`user_pref("identity.fxaccounts.autoconfig.uri", "${url}");${MARKER}`);
+  expect(seen).toContain(`user_pref("identity.fxaccounts.allowHttp", true);${MARKER}`);
+  expect(seen).toContain(`user_pref("browser.aboutwelcome.enabled", false);${MARKER}`);
   expect(profiles()).toEqual([]);
 });
 
@@ -83,6 +97,42 @@ test('--profile creates and keeps the profile', async () => {
   const profile = join(folder, 'mine/profile');
   expect((await open(['--url', url, '--profile', profile])).code).toBe(0);
   expect(readdirSync(profile)).toEqual(['user.js']);
+});
+
+const [PEM = ''] = rootCertificates;
+const openProfile = (profileFolder: string, server: string) =>
+  runFirefox({
+    program: 'true',
+    profileFolder,
+    preferences: { server },
+    certificate: { certificatePem: PEM, urls: ['https://a.test'] },
+    page: '',
+  });
+
+test("an existing profile keeps its preferences and exceptions, and a second run replaces only the first's", async () => {
+  const profile = tempDir();
+  const ownPreferences = 'user_pref("server", "mine");\r\n// caf\xe9, without a line break';
+  const ownException = 'a.test:4430:\tOID\tAB:CD\t\n';
+  writeFileSync(join(profile, 'prefs.js'), '');
+  writeFileSync(join(profile, 'user.js'), ownPreferences, { encoding: 'latin1', mode: 0o600 });
+  writeFileSync(join(profile, 'cert_override.txt'), ownException);
+  await openProfile(profile, 'first');
+  await openProfile(profile, 'second');
+  expect(readFileSync(join(profile, 'user.js'), 'latin1')).toBe(
+    `${ownPreferences}\nuser_pref("server", "second");${MARKER}\n`,
+  );
+  expect(statSync(join(profile, 'user.js')).mode & 0o777).toBe(0o600);
+  expect(readFileSync(join(profile, 'cert_override.txt'), 'utf8')).toBe(
+    `${ownException}a.test:443:\tOID.2.16.840.1.101.3.4.2.1\t${new X509Certificate(PEM).fingerprint256}\t\n`,
+  );
+});
+
+test('refuses a user.js that is a symbolic link', async () => {
+  const profile = tempDir();
+  writeFileSync(join(profile, 'shared.js'), '// shared');
+  symlinkSync('shared.js', join(profile, 'user.js'));
+  await expect(openProfile(profile, 'first')).rejects.toThrow('user.js is a symbolic link');
+  expect(readFileSync(join(profile, 'user.js'), 'utf8')).toBe('// shared');
 });
 
 test('reports the stderr of a failed browser and still removes the profile', async () => {
@@ -130,6 +180,6 @@ test('for a server with Mozilla accounts, sets only the token server', async () 
   document = { accounts: 'mozilla', tokensUrl: `${url}/1.0/sync/1.5` };
   expect((await open(['--url', url])).code).toBe(0);
   expect(readFileSync(join(folder, 'seen'), 'utf8').match(/.*"identity\..*/g)).toEqual([
-    `user_pref("identity.sync.tokenserver.uri", "${url}/1.0/sync/1.5");`,
+    `user_pref("identity.sync.tokenserver.uri", "${url}/1.0/sync/1.5");${MARKER}`,
   ]);
 });
