@@ -33,6 +33,15 @@ export function trapsCases(open: OpenService): void {
     );
   });
 
+  test.each([
+    ['GET', '/storage/1.5/7/info/collections'],
+    ['POST', '/sync/storage/1.5/7/storage/tabs?batch=true'],
+    ['DELETE', '/storage/1.5/7'],
+  ] as const)(
+    '%s %s, a path of the Python server, gets 401, so that clients look up the new URL',
+    async (method, url) => expect((await service.app.inject({ method, url })).statusCode).toBe(401),
+  );
+
   test("a record is returned with its own timestamp, not its collection's", async () => {
     await send('PUT', '/storage/crypto/keys', { body: { payload: 'keys' } });
     await send('PUT', '/storage/crypto/other', { body: { payload: 'keys' } });
