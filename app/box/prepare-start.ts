@@ -40,7 +40,7 @@ export type AllPorts = BoxPorts & BoxCassandraPorts & { readonly metrics: number
 export interface Preparation {
   /**
    * The configuration for the services. It differs from the operator's in one case: in development, a program that
-   * occupies the storage port is taken to be a storage node, and becomes BOX_STORAGE_NODE.
+   * occupies the storage port of an earlier run is taken to be a storage node, and becomes BOX_STORAGE_NODE.
    */
   readonly effectiveConfig: BoxConfig;
   readonly data: OpenedDataFolder;

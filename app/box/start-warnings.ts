@@ -18,7 +18,7 @@ import {
   usesEnvironmentVariables,
   withOptionNames,
 } from './options/options.ts';
-import { DEFAULT_STORAGE_NODE } from './plan/built-in-storage.ts';
+import { DEFAULT_STORAGE_NODE, hasPublicStorageUrl } from './plan/built-in-storage.ts';
 import { hasMailSink } from './plan/mail-settings.ts';
 import type { BoxPlan } from './plan/roles.ts';
 
@@ -120,7 +120,12 @@ function replacedPortWarnings(config: BoxConfig, { replacedPorts, ports }: Start
         ? `BOX_TOKEN_URL: sends clients to port ${tokenserver}, which another program is using; unless that program is your proxy, users cannot sync until you stop it and restart this server`
         : `BOX_TOKEN_PORT: ${advice(tokenserver, '/1.0/*')}`,
     );
-  if (syncstorage !== undefined) warnings.push(`BOX_STORAGE_PORT: ${advice(syncstorage, '/1.5/*')}`);
+  if (syncstorage !== undefined)
+    warnings.push(
+      hasPublicStorageUrl(config)
+        ? `BOX_STORAGE_PORT: ${advice(syncstorage, '/1.5/*')}`
+        : `BOX_STORAGE_PORT: another program is using port ${syncstorage}, so this data folder uses port ${ports.syncstorage} for storage from now on; if that program is your storage node, restart with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE} before anyone syncs`,
+    );
   return warnings;
 }
 

@@ -21,13 +21,11 @@ const PRODUCTION_QUOTA_MIB = 1000;
 /** The default number of users in production, which keeps open sign-up from filling the disk. */
 export const DEFAULT_STORAGE_CAPACITY = 100;
 
-type PreviousState = Omit<StorageHistory, 'usersByNode'>;
-
 /**
  * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with
  * operator-added storage nodes keeps using those, unless BOX_STORAGE_URL is set.
  */
-export function storagePort(config: BoxConfig, history: PreviousState): RequestedPort | undefined {
+export function storagePort(config: BoxConfig, history: StorageHistory): RequestedPort | undefined {
   if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isStorageEnabled(config, history)))
     return undefined;
   return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? defaultPort(config) : developmentPort(config, history));
@@ -35,7 +33,7 @@ export function storagePort(config: BoxConfig, history: PreviousState): Requeste
 
 function isStorageEnabled(
   { BOX_TOKEN_URL: tokenUrl, BOX_STORAGE_URL: url }: BoxConfig,
-  { nodeSecrets, hasRecords }: PreviousState,
+  { nodeSecrets, hasRecords }: StorageHistory,
 ): boolean {
   if (tokenUrl === undefined) return false;
   if (url !== undefined || hasRecords) return true;
@@ -54,14 +52,18 @@ function defaultPort(config: BoxConfig): RequestedPort {
 /**
  * Reuses the service's previous port, even if it was chosen at random, because users are assigned to a URL that
  * contains the port. Without a previous port, a secret for the default node shows that an older release assigned users
- * to the default port, so that port is requested.
+ * to the default port, so that port is requested. A folder that never had a storage node can take any port.
  */
-function developmentPort(config: BoxConfig, { nodeSecrets, addresses, hasRecords }: PreviousState): RequestedPort {
+function developmentPort(config: BoxConfig, history: StorageHistory): RequestedPort {
+  const { nodeSecrets, addresses, hasRecords, usersByNode } = history;
   const usesRandomPorts = config.BOX_PORT === 0;
   if (config.BOX_STORAGE_URL !== undefined) return usesRandomPorts ? 0 : defaultPort(config);
   const lastUsedPort = addresses.flatMap((address) => loopbackPort(address) ?? []).at(-1);
   const usedDefaultNode = nodeSecrets.kind === 'listed' && DEFAULT_STORAGE_NODE in nodeSecrets.nodes;
   if (lastUsedPort === undefined && usesRandomPorts && !usedDefaultNode) return 0;
+  // A secret for another port proves nothing, because an interrupted first start leaves one.
+  const hadNode = hasRecords || usedDefaultNode || usersByNode.size > 0 || nodeSecrets.kind !== 'listed';
+  if (!hadNode) return { preferred: DEFAULT_STORAGE_PORT };
   const port = lastUsedPort ?? DEFAULT_STORAGE_PORT;
   // With BOX_URL, users are sent to the port only if another storage node there may already have their data.
   const isAdvertised = config.BOX_URL === undefined || (usedDefaultNode && !hasRecords);

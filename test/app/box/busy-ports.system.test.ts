@@ -1,5 +1,6 @@
-/** Starts a production box while another program has the default ports of the token server and storage. */
+/** Starts a box while another program has the default ports of the token server and storage. */
 
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { startPrivateBox } from '../../support/private-box.ts';
 import { createPrivateNetwork, type PrivateNetwork } from '../../support/private-network.ts';
@@ -30,6 +31,35 @@ test('the main port serves everything, also after a restart with separate proces
     expect(box.logs()).toMatch(/--storage-port: another program is using port 8000.*point it at the main port, 9000/);
     expect(await box.stop()).toBe(0);
   }
+});
+
+test('a new development folder takes a free storage port, and keeps it after a restart and a restore', async () => {
+  const dataFolder = tempDir();
+  const restoredFolder = tempDir();
+  const backup = join(tempDir(), 'backup.tar.gz');
+  const first = await startPrivateBox(network, { dataFolder, parameters: [] });
+  const [, port] = /uses port (\d+) for storage from now on/.exec(first.logs()) ?? [];
+  expect(await network.run([process.execPath, '--input-type=module', '-e', PRINT_STATUSES])).toBe('200\n401\n401');
+  await first.piclIdp('backup', backup);
+  await first.stop();
+  await network.run([process.execPath, 'bin/picl-idp.cjs', 'restore', backup, '--data', restoredFolder]);
+  for (const folder of [dataFolder, restoredFolder]) {
+    const box = await startPrivateBox(network, { dataFolder: folder, parameters: [] });
+    await box.stop();
+    expect(box.logs()).toContain(`storage http://127.0.0.1:${port}\n`);
+    expect(box.logs()).not.toContain('another program');
+  }
+});
+
+test("the warning's --storage-node replaces the built-in service", async () => {
+  const dataFolder = tempDir();
+  const first = await startPrivateBox(network, { dataFolder, parameters: [] });
+  await first.stop();
+  const [, ...parameters] = /restart with (\S+) (\S+)/.exec(first.logs()) ?? [];
+  const second = await startPrivateBox(network, { dataFolder, parameters });
+  const nodes = await second.piclIdp('nodes', 'list');
+  await second.stop();
+  expect(nodes.match(/http:\S+/g)).toEqual(['http://127.0.0.1:8000']);
 });
 
 test.each([

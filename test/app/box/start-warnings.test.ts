@@ -101,6 +101,13 @@ test('a development box explains the consequence of a busy storage port', () => 
   ]);
 });
 
+test('a new box that has left port 8000 to another program names --storage-node', () => {
+  const state = { isStoragePortTaken: false, replacedPorts: { syncstorage: 8000 } };
+  expect(warningsOf({ parameters: [], environment: {} }, state)).toEqual([
+    expect.stringContaining('restart with --storage-node http://127.0.0.1:8000'),
+  ]);
+});
+
 test('a box with Sync data advises freeing the storage port', () => {
   const before = { hasRecords: true, addresses: [DEFAULT_NODE], usersByNode: new Map([[DEFAULT_NODE, 3]]) };
   expect(warningsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true, before })).toEqual([

@@ -68,7 +68,12 @@ test("the data directory is the unit's state directory on the data volume", () =
 
 test("the Sync storage service uses the token server's domain", () => {
   const config = readBoxConfig(fileOf('box'));
-  const before = { nodeSecrets: { kind: 'listed', nodes: {} }, hasRecords: false, addresses: [] } as const;
+  const before = {
+    nodeSecrets: { kind: 'listed', nodes: {} },
+    hasRecords: false,
+    addresses: [],
+    usersByNode: new Map(),
+  } as const;
   expect(storagePort(config, before)).toBe(8000);
   expect(resolveStorageNode(config, 8000)).toBe('https://tokens.dev.idp.example.org');
 });

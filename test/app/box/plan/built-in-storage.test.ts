@@ -28,7 +28,25 @@ const TAKEN = 'http://127.0.0.1:4711';
 
 describe('in development', () => {
   test.each<[string, readonly string[], StorageHistory, unknown]>([
-    ['a new box uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
+    ['a new box takes another port if 8000 is busy', [], NEW, { preferred: 8000 }],
+    [
+      'a box whose first start left only a secret is still new',
+      [],
+      { ...historyOf([TAKEN]), usersByNode: new Map() },
+      { preferred: 8000 },
+    ],
+    [
+      'a box with users outside SQLite keeps its node on port 8000',
+      [],
+      { ...historyOf([DEFAULT_NODE]), usersByNode: new Map() },
+      { ifFree: 8000 },
+    ],
+    [
+      'a box with users outside SQLite keeps its random port',
+      [],
+      { ...historyOf([TAKEN], [TAKEN]), usersByNode: new Map() },
+      { ifFree: 4711 },
+    ],
     ['a new box with --port 0 uses any free port', ['--port', '0'], NEW, 0],
     ['--storage-port sets the port', ['--storage-port', '8001'], NEW, 8001],
     ['--url only prefers port 8000', ['--url', URL], NEW, { preferred: 8000 }],
