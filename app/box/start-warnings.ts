@@ -18,6 +18,7 @@ import {
   usesEnvironmentVariables,
   withOptionNames,
 } from './options/options.ts';
+import { describePastedTokenUrls } from './options/pasted-token-urls.ts';
 import { DEFAULT_STORAGE_NODE, hasPublicStorageUrl } from './plan/built-in-storage.ts';
 import { hasMailSink } from './plan/mail-settings.ts';
 import type { BoxPlan } from './plan/roles.ts';
@@ -46,7 +47,7 @@ export function startWarnings(request: StartRequest, config: BoxConfig, state: S
 
 function collectWarnings(config: BoxConfig, state: StartupState): readonly string[] {
   const { publicUrl, tokenEndpoint } = state;
-  const warnings: string[] = [];
+  const warnings = [...describePastedTokenUrls(config)];
   if (isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined)
     warnings.push(
       `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,

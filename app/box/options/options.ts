@@ -3,6 +3,8 @@
  * that setting's schema.
  */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { ConfigError, type Environment } from '../../platform/config.ts';
 import { redactArguments } from '../../platform/redact.ts';
@@ -11,6 +13,7 @@ import { CONTAINER_OPTION, withContainerDefaults } from './container-defaults.ts
 import { OPTION_GROUPS, OTHER_OPTIONS_HEADING } from './option-groups.ts';
 import { BOX_OPTIONS, type BoxOption } from './option-table.ts';
 import { optional } from './optional.ts';
+import { describePastedTokenUrls } from './pasted-token-urls.ts';
 
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
   ([setting, { flags, help, defaultValue, parse = String, isRepeatable }]) => {
@@ -66,7 +69,16 @@ export interface StartRequest {
 export function loadBoxConfig(request: StartRequest, command = 'npm start --'): BoxConfig {
   const config = readRequest(request, command);
   if (config.BOX_SIGN_UP === undefined && config.BOX_SIGN_UP_ALLOW === undefined) assertNoIgnoredPolicy(request);
+  assertNoPastedTokenUrl(request, config);
   return config;
+}
+
+/** A server that has run before gets only a warning, because its devices may work with the doubled path. */
+function assertNoPastedTokenUrl(request: StartRequest, config: BoxConfig): void {
+  const errors = describePastedTokenUrls(config);
+  if (errors.length === 0 || existsSync(join(config.BOX_DATA_FOLDER, 'secrets'))) return;
+  if (usesEnvironmentVariables(request)) throw new ConfigError(errors);
+  throw new OptionsRefused(errors.map(withOptionNames).join('\n'));
 }
 
 /** Keeps sign-up from being open by default when a variable that the box does not read asks to close it. */

@@ -127,6 +127,12 @@ test("warns when a new storage service takes over an external server's address",
   expect(warnings([], { usersByNode: new Map([[DEFAULT_NODE, 0]]) })).toEqual([]);
 });
 
+test('a folder that has run before still starts with a token URL as --url, and warns', async () => {
+  const folder = tempDir();
+  (await openDataFolder(folder)).unlock();
+  expect(warnedSettings(['--data', folder, '--url', 'https://sync.example.org/1.0/sync/1.5'])).toEqual(['--url']);
+});
+
 test('lists the variables that are ignored because options were given', () => {
   expect(warnedSettings(['--port', '0'], { BOX_PUBLIC_URL: 'https://accounts.example.org', PATH: '/bin' })).toEqual([
     'BOX_PUBLIC_URL',

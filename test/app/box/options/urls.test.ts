@@ -4,8 +4,10 @@ import { describe, expect, test } from '@jest/globals';
 import { loadBoxConfig } from '../../../../app/box/options/options.ts';
 import { parseNewNodeUrl } from '../../../../app/cli/assignments/node-address.ts';
 import { parseServiceUrl } from '../../../../app/cli/options.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
-const REQUIRED = { BOX_PORT: '9000', BOX_MAIL_PORT: '9001', BOX_DATA_FOLDER: '/data', BOX_PRODUCTION: 'false' };
+const DATA = tempDir();
+const REQUIRED = { BOX_PORT: '9000', BOX_MAIL_PORT: '9001', BOX_DATA_FOLDER: DATA, BOX_PRODUCTION: 'false' };
 
 describe.each([
   ['BOX_URL', '--url'],
@@ -15,7 +17,8 @@ describe.each([
   ['BOX_STORAGE_NODE', '--storage-node'],
   ['BOX_ACCOUNTS', '--accounts'],
 ] as const)('%s and %s', (variable, option) => {
-  const fromOption = (url: string) => loadBoxConfig({ parameters: [option, url], environment: {} })[variable];
+  const fromOption = (url: string) =>
+    loadBoxConfig({ parameters: [option, url, '--data', DATA], environment: {} })[variable];
   const fromVariable = (url: string) =>
     loadBoxConfig({ parameters: [], environment: { ...REQUIRED, [variable]: url } })[variable];
 
@@ -27,6 +30,15 @@ describe.each([
     ['https://https:8443', 'https://https:8443'],
   ])('read %j as %s', (url, expected) => {
     expect([fromOption(url), fromVariable(url)]).toEqual([expected, expected]);
+  });
+
+  test.each([
+    ['https://sync.example.org/1.0/sync/1.5', 'https://sync.example.org'],
+    ['https://example.org/sync/token/1.0/sync/1.5/', 'https://example.org/sync'],
+    ['https://token/1.0/sync/1.5', 'https://token'],
+  ])('reject the token URL %s on a new folder, and suggest %s', (url, expected) => {
+    expect(() => fromOption(url)).toThrow(new RegExp(`^${option}: ends in .*; use ${expected}$`));
+    expect(() => fromVariable(url)).toThrow(`${variable}: ends in `);
   });
 
   test.each([
