@@ -16,7 +16,7 @@ export const BOX_NODE_FLAGS = [
  */
 export function launchBox(release: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): void {
   if (process.execve === undefined)
-    throw new Error(`the server does not run on ${process.platform}: use the container`);
+    throw new Error(`the server does not run on ${process.platform}: use WSL or the container`);
   // The box measures its startup from this time, so that a build is included.
   const launcherStartedAt = Date.now() - Math.round(performance.now());
   process.execve(process.execPath, [process.execPath, ...BOX_NODE_FLAGS, join(release, 'box.js'), ...args], {
