@@ -106,6 +106,17 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       await page.getByText('All checks pass').waitFor();
     });
 
+    test('signs in and out in a browser that blocks site storage', async () => {
+      await using blocked = await browser.newPage();
+      await blocked.addInitScript("Object.defineProperty(window, 'sessionStorage', { get() { throw new Error(); } })");
+      await blocked.goto(`${box.accountsUrl}/admin`);
+      await blocked.getByLabel('Admin token').fill(token);
+      await blocked.keyboard.press('Enter');
+      await blocked.getByText('All checks pass').waitFor();
+      await blocked.locator('#sign-out').click();
+      await blocked.getByText('You are signed out.').waitFor();
+    });
+
     test('explains a mistyped address', async () => {
       await page.getByLabel('Email address').fill('ana@example');
       await page.keyboard.press('Enter');

@@ -8,17 +8,29 @@ const SESSION_KEY = 'admin-session';
 const TIMEOUT_MS = 30_000;
 
 let onSessionEnd = (): void => undefined;
+let session = withTabStorage((storage) => storage.getItem(SESSION_KEY));
 
-export function hasSession(): boolean {
-  return sessionStorage.getItem(SESSION_KEY) !== null;
+/** A browser that blocks cookies throws on any access. The session then lasts until the page is reloaded. */
+function withTabStorage<Result>(use: (storage: Storage) => Result): Result | null {
+  try {
+    return use(sessionStorage);
+  } catch {
+    return null;
+  }
 }
 
-export function startSession(session: string): void {
-  sessionStorage.setItem(SESSION_KEY, session);
+export function hasSession(): boolean {
+  return session !== null;
+}
+
+export function startSession(newSession: string): void {
+  session = newSession;
+  withTabStorage((storage) => storage.setItem(SESSION_KEY, newSession));
 }
 
 export function endSession(): void {
-  sessionStorage.removeItem(SESSION_KEY);
+  session = null;
+  withTabStorage((storage) => storage.removeItem(SESSION_KEY));
   onSessionEnd();
 }
 
@@ -28,7 +40,6 @@ export function whenSessionEnds(listener: () => void): void {
 
 /** Sends a GET request, or a POST request if there is a body. @throws UserFacingError */
 export async function call<Result>(path: string, body?: object): Promise<Result> {
-  const session = sessionStorage.getItem(SESSION_KEY);
   const headers = new Headers(session === null ? {} : { authorization: `Bearer ${session}` });
   if (body !== undefined) headers.set('content-type', 'application/json');
   const advice = body === undefined ? '' : ' Refresh, and check whether your change was made.';
