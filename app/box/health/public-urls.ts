@@ -19,6 +19,8 @@ const REPEAT_AFTER_PASS_MS = HOUR_MS;
 const REPEAT_AFTER_FAILURE_MS = 10_000;
 const WARNING =
   'a public URL does not lead to this server; ignore this if users can sync, because the server does not need to reach it';
+/** What a login proxy responds to a request without its cookie. */
+const LOGIN_STATUSES = [302, 303, 307, 401, 403];
 
 interface Probe {
   readonly url: string;
@@ -81,7 +83,7 @@ async function findProblem(probes: readonly Probe[], ca: string | undefined): Pr
       (response) =>
         isFromService(response)
           ? undefined
-          : `status ${response.statusCode} is not from the ${service}; forward every path to the main port (--port)`,
+          : `status ${response.statusCode} is not from the ${service}; ${proxyAdvice(response)}`,
       ({ code = '', message }: NodeJS.ErrnoException) =>
         /CERT|SIGNATURE/.test(code)
           ? `its certificate is not trusted (${code}); for a private CA, ${privateCaAdvice()}`
@@ -90,4 +92,11 @@ async function findProblem(probes: readonly Probe[], ca: string | undefined): Pr
     if (problem !== undefined) return `${url}: ${problem}`;
   }
   return undefined;
+}
+
+function proxyAdvice({ statusCode = 0 }: IncomingMessage): string {
+  const forwarding = 'forward every path to the main port (--port)';
+  return LOGIN_STATUSES.includes(statusCode)
+    ? `if the proxy requires a login, exempt this server, because Firefox syncs without cookies; otherwise ${forwarding}`
+    : forwarding;
 }

@@ -108,6 +108,7 @@ export function firefoxCases(on: OpenedPages): void {
         firefox.isClosed = true;
         await signIn();
         await on.status('To sign in, begin in the settings of Firefox.');
+        await on.status(`autoconfig.uri in about:config) to exactly this URL, and restart Firefox: ${on.accountsUrl}`);
         expect(await client().attachedClients(sessionToken)).toHaveLength(1);
       },
       STEP_MS,

@@ -31,6 +31,9 @@ const ENGLISH = {
   firefoxSignedIn: 'Firefox is signed in, and syncs. You can close this page.',
   openFromFirefox: 'To sign in, begin in the settings of Firefox.',
   reloadPage: 'Firefox did not respond. Reload this page, or begin again in the settings of Firefox.',
+  // Followed by the public URL.
+  checkServerSetting:
+    'If that does not help, set the account server (on a computer, identity.fxaccounts.autoconfig.uri in about:config) to exactly this URL, and restart Firefox:',
   // Shown if the user declines Firefox's prompt to link this account. With several profiles, it offers no merge.
   notLinked:
     'Nothing was changed in this browser, because it has synced with another account. To keep its data, sign in again and agree to merge. If Firefox offers only a new profile, first set browser.profiles.sync.allow-danger-merge to true in about:config.',
@@ -139,6 +142,8 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   firefoxSignedIn: 'O Firefox está conectado e sincroniza. Você pode fechar esta página.',
   openFromFirefox: 'Para entrar, comece nas configurações do Firefox.',
   reloadPage: 'O Firefox não respondeu. Recarregue esta página ou comece de novo nas configurações do Firefox.',
+  checkServerSetting:
+    'Se isso não resolver, defina o servidor de contas (no computador, identity.fxaccounts.autoconfig.uri em about:config) exatamente como esta URL e reinicie o Firefox:',
   notLinked:
     'Nada foi alterado neste navegador, porque ele já sincronizou com outra conta. Para manter os dados, entre de novo e aceite combinar. Se o Firefox só oferecer um novo perfil, defina antes browser.profiles.sync.allow-danger-merge como true em about:config.',
   insecure: 'Seu navegador só cria chaves em páginas que chegam por https. Abra esta pelo endereço https.',

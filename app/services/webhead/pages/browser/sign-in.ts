@@ -30,6 +30,7 @@ import { POLL_INTERVAL_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 import { isRejection } from './retries.ts';
 import { createSignInSteps } from './sign-in-steps.ts';
+import { PUBLIC_URL } from './start-page.ts';
 import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { show } from './views.ts';
 
@@ -79,7 +80,9 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     }
     // Firefox never responds to a page that is not served over HTTPS.
     if (!isSecureContext) throw new UserFacingError(message('insecure'));
-    throw new UserFacingError(message(isAndroid(query) ? 'reloadPage' : 'openFromFirefox'));
+    const advice = message(isAndroid(query) ? 'reloadPage' : 'openFromFirefox');
+    // Firefox also ignores this page if its setting has another name for the server, such as localhost.
+    throw new UserFacingError(`${advice} ${message('checkServerSetting')} ${PUBLIC_URL}`);
   };
 
   const startAttempt = async (): Promise<void> => {
