@@ -34,6 +34,13 @@ import { hasMailSink } from './plan/mail-settings.ts';
 import type { ReplacedPorts } from './start-warnings.ts';
 
 const ANY_FREE_PORT = 0;
+const PORT_SETTINGS = {
+  webhead: '--port (BOX_PORT)',
+  mailHttp: '--mail-port (BOX_MAIL_PORT)',
+  tokenserver: '--token-port (BOX_TOKEN_PORT)',
+  syncstorage: '--storage-port (BOX_STORAGE_PORT)',
+  metrics: '--metrics-port (BOX_METRICS_PORT)',
+};
 
 export type AllPorts = BoxPorts & BoxCassandraPorts & { readonly metrics: number };
 
@@ -91,13 +98,14 @@ export async function prepareStart(config: BoxConfig, startedBy: string): Promis
   const { nodeSecrets } = await readJsonSecret(data.secrets.tokenSigning, signingSecretSchema);
   const storageHistory = readStorageHistory(data, nodeSecrets);
   const portRequests = requestedPorts(config, storageHistory);
-  const ports = await findPorts(portRequests, {
+  const hosts = {
     webhead: listenHost,
     tokenserver: listenHost,
     mailHttp: listenHost,
     metrics: listenHost,
     syncstorage: storageListenHost(config),
-  });
+  };
+  const ports = await findPorts(portRequests, hosts, PORT_SETTINGS);
 
   // A folder that has users must not switch between local and external accounts. With MySQL, only the database knows
   // whether there are users, so mysql/start.ts makes this check after it connects.

@@ -47,7 +47,7 @@ export function readLocalTarget(data: string, advice: string): Promise<Operators
   const path = join(resolve(data), OPERATORS_FILE);
   return readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
     if ((cause.cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOENT') throw cause;
-    throw new Error(`no box has run on ${resolve(data)}: ${advice}`, { cause: cause.cause });
+    throw new Error(`no box has run on ${resolve(data)}: ${advice}`);
   });
 }
 
@@ -77,7 +77,8 @@ export async function withDbwriters<Result>(
     return await run(createRemoteWriter({ ...NODE_COMMANDS, ...OPERATOR_COMMANDS }, { caller }), signingSecret);
   } catch (cause) {
     if (options.dbwriter !== undefined || !explain(cause).includes(`ECONNREFUSED ${new URL(url).host}`)) throw cause;
-    throw new Error(`the box on ${resolve(options.data)} is not running; start it first`, { cause });
+    // The cause would be printed too, and adds only internal names.
+    throw new Error(`the box on ${resolve(options.data)} is not running; start it first`);
   } finally {
     await caller.close();
   }

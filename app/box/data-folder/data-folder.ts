@@ -144,7 +144,9 @@ async function lockFolder(folder: string): Promise<() => void> {
     return keepLocked(lockName);
   } catch (cause) {
     if (cause instanceof LockHeld)
-      throw new DataFolderRefused(`another box is running on the data folder ${folder}`, { cause });
+      throw new DataFolderRefused(`another box is running on the data folder ${folder}; stop that server first`, {
+        cause,
+      });
     const reason = ((cause as Error).cause as Error | undefined)?.message;
     throw new DataFolderRefused(
       `${lockFile} cannot be locked (${reason}); check that its disk is not full and supports file locks`,

@@ -56,11 +56,13 @@ const reservations = new Map<number, Server>();
  * stay bound until all are found, so none is returned twice. A random port stays reserved until this process exits,
  * because it is unbound whenever its service restarts.
  * @param hosts the address to bind for each port; defaults to loopback.
+ * @param settings how the operator sets each port, for the error about a busy one.
  * @throws PortTaken
  */
 export async function findPorts<Name extends string>(
   requests: Readonly<Record<Name, RequestedPort | undefined>>,
   hosts?: Readonly<Partial<Record<Name, string>>>,
+  settings?: Readonly<Partial<Record<Name, string>>>,
 ): Promise<Record<Name, number>> {
   const boundServers: Server[] = [];
   try {
@@ -69,7 +71,11 @@ export async function findPorts<Name extends string>(
       const host = hosts?.[name as Name] ?? LOOPBACK;
       // A preference gives way to another service that needs exactly that port.
       const givesWay = isPreference(request) && Object.values(requests).includes(request.preferred);
-      const server = await bindRequested(givesWay ? 0 : request, host);
+      const server = await bindRequested(givesWay ? 0 : request, host).catch((error: PortTaken) => {
+        const setting = settings?.[name as Name];
+        if (setting === undefined || !isInUse(error)) throw error;
+        throw new PortTaken(`${error.message}; set another port with ${setting}`, { cause: error.cause });
+      });
       if (server !== undefined) boundServers.push(server);
       const address = server?.address();
       allocated.push([name, typeof address === 'object' ? (address?.port ?? NO_PORT) : NO_PORT]);
@@ -152,9 +158,12 @@ function release(port: number): void {
   reservations.delete(port);
 }
 
+function isInUse(error: unknown): boolean {
+  return ((error as PortTaken).cause as NodeJS.ErrnoException).code === 'EADDRINUSE';
+}
+
 async function bindWithRetry(port: number, host: string): Promise<Server> {
   const deadline = Date.now() + BUSY_PORT_TIMEOUT_MS;
-  const isInUse = (error: unknown) => ((error as PortTaken).cause as NodeJS.ErrnoException).code === 'EADDRINUSE';
   const shouldRetry = (error: unknown) => isInUse(error) && Date.now() <= deadline;
   const server = await retry(() => bind(port, host), { shouldRetry, pause: () => wait(RETRY_INTERVAL_MS) });
   // An earlier start may have chosen this port at random. Its reservation ended with that process.

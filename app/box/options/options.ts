@@ -109,7 +109,10 @@ function readRequest({ parameters, environment }: StartRequest, command: string)
   if (usesEnvironmentVariables({ parameters, environment })) return readBoxConfig(environment);
   try {
     const capacity = environment[CAPACITY_VARIABLE];
-    return readBoxConfig({ ...optional(CAPACITY_VARIABLE, capacity), ...readOptions(parameters, command) });
+    return readBoxConfig({
+      ...optional(CAPACITY_VARIABLE, capacity),
+      ...readOptions({ parameters, environment }, command),
+    });
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new OptionsRefused(error.faults.map(withOptionNames).join('\n'), { cause: error });
@@ -134,7 +137,11 @@ export function withOptionNames(message: string): string {
 }
 
 /** Converts command-line options to the equivalent environment variables. */
-function readOptions(parameters: readonly string[], name: string): Environment {
+function readOptions(request: StartRequest, name: string): Environment {
+  const { parameters } = request;
+  // npm passes on the value of an option that it has taken, which is then a stray argument.
+  const [takenFlag] = optionsTakenByNpm(request);
+  const npmHint = takenFlag && `${takenFlag} went to npm; put -- before the options: npm start -- ${takenFlag} ...`;
   const command = new Command(name).description(
     'Runs a Firefox Sync server on this host: accounts, tokens, storage, and a test inbox for email. No option is required.',
   );
@@ -151,7 +158,7 @@ function readOptions(parameters: readonly string[], name: string): Environment {
     )
     .addHelpText('after', VARIABLES_HELP)
     .configureOutput({ outputError: (text, write) => write(redactArguments(text, parameters)) })
-    .showHelpAfterError()
+    .showHelpAfterError(npmHint ?? true)
     // Commander's default exit code is 1, which would make a supervisor restart the box forever.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))
     .parse(parameters, { from: 'user' })

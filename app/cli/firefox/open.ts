@@ -1,14 +1,14 @@
 /** Implements `picl-idp firefox`: checks that the server supports Sync, then launches Firefox against it. */
 
 import { readFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
-import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../../box/data-folder/operators-file.ts';
+import type { OperatorsFile } from '../../box/data-folder/operators-file.ts';
 import { externalAccountsSchema, externalPreferences } from '../../box/external-accounts/firefox-preferences.ts';
 import { MOZILLA_ACCOUNTS } from '../../box/options/accounts-service.ts';
 import { accountPreferences, type Preferences } from '../../platform/firefox-preferences.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readLocalTarget } from '../dbwriter-target.ts';
 import { defaultDataFolder } from '../options.ts';
 import { findFirefox } from './installed.ts';
 import { runFirefox } from './run.ts';
@@ -81,12 +81,12 @@ const HOW_TO_INSTALL: Readonly<Partial<Record<NodeJS.Platform, string>>> = {
 async function findBox(
   dataFolder: string | undefined,
 ): Promise<Pick<OperatorsFile, 'accountsUrl' | 'certificateFile'>> {
-  const folder = resolve(dataFolder ?? DEFAULTS.dataFolder);
-  return readJsonSecret(`file:${join(folder, OPERATORS_FILE)}`, operatorsFileSchema).catch(async (cause: unknown) => {
+  const folder = dataFolder ?? DEFAULTS.dataFolder;
+  return readLocalTarget(folder, 'start one with npm start, or pass --url').catch(async (error: unknown) => {
     const { accountsUrl } = DEFAULTS;
     if (dataFolder === undefined && (await findSetup(accountsUrl, undefined).catch(() => undefined)))
       return { accountsUrl };
-    throw new Error(`no box has run on ${folder}: start one with npm start, or pass --url`, { cause });
+    throw error;
   });
 }
 

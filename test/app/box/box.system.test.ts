@@ -77,7 +77,11 @@ describe('a box with separate processes on its first start', () => {
 
   test('rejects a second box on its data folder and keeps running', async () => {
     const second = await runStart(['--data', box.dataFolder, '--port', '0', '--mail-port', '0']);
-    expect(second).toEqual({ code: 75, out: '', err: `another box is running on the data folder ${box.dataFolder}\n` });
+    expect(second).toEqual({
+      code: 75,
+      out: '',
+      err: `another box is running on the data folder ${box.dataFolder}; stop that server first\n`,
+    });
     expect((await fetch(`${box.accountsUrl}/__heartbeat__`)).status).toBe(200);
   });
 
@@ -85,7 +89,11 @@ describe('a box with separate processes on its first start', () => {
     const { port } = new URL(box.accountsUrl);
     const folder = `${box.dataFolder}-second`;
     const second = await runStart(['--data', folder, '--port', port, '--mail-port', '0']);
-    expect(second).toEqual({ code: 75, out: '', err: `port ${port} cannot be used: it is already in use\n` });
+    expect(second).toEqual({
+      code: 75,
+      out: '',
+      err: `port ${port} cannot be used: it is already in use; set another port with --port (BOX_PORT)\n`,
+    });
   });
 
   test.each(['mail-sink', 'keysigner', 'dbwriter', 'stretcher', 'webhead', 'tokenserver', 'syncstorage'])(

@@ -67,5 +67,7 @@ test.each([
   ['--storage-port', '8000'],
 ])('the start fails if %s names the port', async (option, port) => {
   const starting = startPrivateBox(network, { dataFolder: tempDir(), parameters: [...PRODUCTION, option, port] });
-  await expect(starting).rejects.toThrow(`port ${port} cannot be used: it is already in use`);
+  await expect(starting).rejects.toThrow(
+    `port ${port} cannot be used: it is already in use; set another port with ${option} (`,
+  );
 });

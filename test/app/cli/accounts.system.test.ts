@@ -158,6 +158,6 @@ test('a stopped box is named as the cause', async () => {
   await box.stop({ keepData: true });
   expect(await accounts('list')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('is not running; start it'),
+    stderr: expect.stringMatching(/is not running; start it first\s*$/),
   });
 });

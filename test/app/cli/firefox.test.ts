@@ -161,7 +161,9 @@ test.each([
 
 test('explains what to do if the box or Firefox is missing', async () => {
   document = SERVES_ALL();
-  expect((await open(['--data', folder])).stderr).toContain('start one with npm start');
+  expect((await open(['--data', folder])).stderr).toBe(
+    `picl-idp: no box has run on ${folder}: start one with npm start, or pass --url\n`,
+  );
   expect((await open(['--url', url], { PATH: '/nowhere' })).stderr).toMatch(/Firefox was not found: (install|get) /);
 });
 

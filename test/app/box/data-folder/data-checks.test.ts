@@ -75,7 +75,10 @@ test('a running box locks its folder again after the lock file is deleted, and r
   const { unlock } = await openDataFolder(folder);
   rmSync(at('box.writer'));
   await until('the new lock file', () => existsSync(at('box.writer')));
-  expect(await start()).toEqual({ exitCode: 75, message: `another box is running on the data folder ${folder}` });
+  expect(await start()).toEqual({
+    exitCode: 75,
+    message: `another box is running on the data folder ${folder}; stop that server first`,
+  });
   unlock();
   expect(await start()).toEqual([`${folder} has no database yet: starting without any accounts`]);
 });

@@ -50,6 +50,19 @@ test('finds the options that went to npm', () => {
   expect(optionsTakenByNpm({ parameters: [], environment })).toEqual(['--production', '--no-mail']);
 });
 
+test('explains the stray value of an option that went to npm', () => {
+  using write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
+  using _exit = jest.spyOn(process, 'exit').mockImplementation((code) => {
+    throw new Error(`exit ${code}`);
+  });
+  expect(() => loadBoxConfig({ parameters: ['closed'], environment: { npm_config_sign_up: 'true' } })).toThrow(
+    'exit 64',
+  );
+  expect(write).toHaveBeenLastCalledWith(
+    '--sign-up went to npm; put -- before the options: npm start -- --sign-up ...\n',
+  );
+});
+
 test.each([
   ['BOX_ALLOW', 'BOX_SIGN_UP_ALLOW'],
   ['BOX_DATA', 'BOX_DATA_FOLDER'],
