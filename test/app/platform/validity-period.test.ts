@@ -1,7 +1,7 @@
 /** Tests that a short-lived credential stays expired when the system clock is set back. */
 
 import { expect, test } from '@jest/globals';
-import { createExpiryCheck } from '../../../app/platform/validity-period.ts';
+import { createExpiryCheck, createSignInCheck } from '../../../app/platform/validity-period.ts';
 
 const MINUTE_MS = 60_000;
 const NOON = 1_700_000_000_000;
@@ -48,6 +48,16 @@ test('rejects a credential from before a restart', () => {
   expect(startProcess(NOON + MINUTE_MS).isExpired('a', periodFrom(NOON))).toBe(true);
 });
 
-test('accepts a credential from an instance whose clock is a minute ahead', () => {
+test('accepts a credential from an instance whose clock is up to a minute ahead', () => {
   expect(startProcess().isExpired('a', periodFrom(NOON + MINUTE_MS))).toBe(false);
+  expect(startProcess().isExpired('a', periodFrom(NOON + MINUTE_MS + 1))).toBe(true);
+});
+
+test("a sign-in lasts ten minutes, and its expiry affects neither the user's next one nor another user's", () => {
+  let now = NOON;
+  const isExpired = createSignInCheck(() => now);
+  now += 10 * MINUTE_MS;
+  expect([isExpired('ana', NOON), isExpired('ana', NOON + 1)]).toEqual([true, false]);
+  now -= MINUTE_MS;
+  expect([isExpired('ana', NOON), isExpired('ben', NOON)]).toEqual([true, false]);
 });

@@ -3,7 +3,12 @@
 import { expect, test } from '@jest/globals';
 import { type NodeSecrets, nodeSecretsSchema, secretsOf } from '../../../../app/domain/assignments/node-secrets.ts';
 import { createTokenSigner } from '../../../../app/domain/assignments/service-token.ts';
-import { endpointOf, tokenPayload } from '../../../../app/domain/assignments/token-payload.ts';
+import {
+  endpointOf,
+  REVOCATION_RETENTION_MS,
+  readValidAt,
+  tokenPayload,
+} from '../../../../app/domain/assignments/token-payload.ts';
 
 const SECRET = '0123456789abcdef'.repeat(4);
 const PAYLOAD = {
@@ -75,3 +80,6 @@ test("builds the endpoint from the service's pattern", () => {
   const place = { node: 'https://node1.example.com', uid: 7, service: 'sync-1.5' };
   expect(endpointOf('{node}/1.5/{uid}', place)).toBe('https://node1.example.com/1.5/7');
 });
+
+test("an older release's token counts as a day old at its expiry, and a revocation outlasts it by two hours", () =>
+  expect([readValidAt({ expires: 86_401 }), REVOCATION_RETENTION_MS]).toEqual([1000, 93_600_000]));

@@ -1,9 +1,10 @@
-/** Tests whom a token server admits if it is started with the settings of a box with external accounts. */
+/** Tests whom a token server admits if it is started with the settings of a box, by default with external accounts. */
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
+import { openAccessFiles } from '../../../../app/box/external-accounts/access-files.ts';
 import { makeAssertion, wellKnownKey } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import type { Environment } from '../../../../app/platform/config.ts';
@@ -113,6 +114,11 @@ describe('the allow list', () => {
     expect([await act('allow', ana), readFileSync(listFile, 'utf8')]).toEqual([500, '{"uids":']);
   });
 
+  test('stops the next start if it is lost, instead of being replaced by an empty one', async () => {
+    rmSync(listFile);
+    await expect(openAccessFiles(box.folder, 'closed')).rejects.toThrow('Copy the allow list back');
+  });
+
   test('holds up to 1,500 users, and is still readable then', async () => {
     allow(...Array.from({ length: 1499 }, (_, index) => String(index).padStart(32, '0')));
     expect([await act('allow', ana), await act('allow', ben), await sync(ana)]).toEqual([200, 409, 'admitted']);
@@ -125,6 +131,27 @@ test.each([SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE])('retiring a user of %s blocks on
   expect(await act('retire', ana)).toBe(200);
   expect([await sync(ana), await sync(ana, { scope: THUNDERBIRD_SYNC_SCOPE })]).toEqual([REVOKED, REVOKED]);
   expect(await sync(ben, { scope })).toBe('admitted');
+});
+
+test('a token lasts an hour by default', async () => {
+  const headers = { authorization: `Bearer ${await accounts.sign(ana)}`, 'x-keyid': keyIdAt(1) };
+  expect((await app.inject({ url: '/1.0/sync/1.5?duration=3601', headers })).json().duration).toBe(3600);
+});
+
+test("with local accounts, a user's first token needs a live account and its current generation", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const localBox = cleanup.adopt(await openBoxServices(), ({ stop }) => stop());
+  await localBox.start('dbwriter', { DBWRITER_PUBLIC_URL: accounts.url });
+  const { url } = accounts;
+  const urls = { TOKENSERVER_ACCOUNTS_URL: url, TOKENSERVER_OAUTH_URL: url, TOKENSERVER_KEYS_URL: url };
+  ({ app } = await localBox.start('tokenserver', urls));
+  const { call } = await signIn(await localBox.startAdmin());
+  for (const account of ['a@example.org', 'b@example.org']) await call('accounts', { action: 'invite', account });
+  const [live, deleted] = (await call('accounts')).json().users;
+  await call('accounts', { action: 'delete', account: deleted.uid });
+  expect(await sync(deleted.uid, { 'fxa-generation': deleted.createdAt })).toBe(REVOKED);
+  expect(await sync(live.uid, { 'fxa-generation': live.createdAt - 1 })).toBe(REVOKED);
+  expect(await sync(live.uid, { 'fxa-generation': live.createdAt })).toBe('admitted');
 });
 
 test('with new users disabled, only known users are admitted', async () => {
