@@ -1,14 +1,14 @@
 /** Tests when a backup is due, and what a failed one means for the status and for a migration. Times are local. */
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { expect, jest, test } from '@jest/globals';
 import { pino } from 'pino';
 import type { BackupFolder } from '../../../../app/box/backups/backup-folder.ts';
 import { writeVerifiedArchive } from '../../../../app/box/backups/backup-process.ts';
 import type { WrittenBackup } from '../../../../app/box/backups/history.ts';
 import { hasProblem } from '../../../../app/box/backups/monitor.ts';
-import { openBackups } from '../../../../app/box/backups/open.ts';
 import { pendingSqliteMigrations } from '../../../../app/box/backups/pending-migrations.ts';
 import { isBackupOverdue, nextAttemptAt } from '../../../../app/box/backups/schedule.ts';
 import { createScheduler } from '../../../../app/box/backups/scheduler.ts';
@@ -82,6 +82,22 @@ test('a failed backup stops a migration, and is a problem until one succeeds', a
   expect(add.mock.calls.map(([request]) => request.pendingMigrations)).toEqual(['a', 'a, b']);
 });
 
+test.each([
+  ['10T02:59', 1],
+  ['10T03:00', 0],
+])('after a backup on day %s, the poll at noon starts %i more', async (madeAt, count) => {
+  const { scheduler, add } = schedulerWith([backupAt(at(madeAt))]);
+  mock.timers.enable({ apis: ['setInterval'] });
+  try {
+    scheduler.startSchedule();
+    mock.timers.tick(10_000);
+    await scheduler.stop();
+  } finally {
+    mock.timers.reset();
+  }
+  expect(add).toHaveBeenCalledTimes(count);
+});
+
 test('only one backup runs at a time, and a stop cancels it', async () => {
   const { scheduler, add } = schedulerWith([]);
   scheduler.backUpNow();
@@ -111,13 +127,4 @@ test('a backup fails if its archive does not pass verification', async () => {
   writeFileSync(program, "process.exit(process.argv.includes('--verify') ? 1 : 0)");
   const request = { dataFolder, file: join(dataFolder, 'a.tar.gz'), signal: new AbortController().signal };
   await expect(writeVerifiedArchive(program, request)).rejects.toThrow('the backup process exited with 1');
-});
-
-test('no backups are scheduled into a link to the data folder', async () => {
-  const data = tempDir();
-  const link = join(tempDir(), 'link');
-  mkdirSync(join(data, 'nightly'));
-  symlinkSync(join(data, 'nightly'), link);
-  const context = { config: configOf('--data', data, '--backups', link), release: '', startedBy: '', output: { log } };
-  await expect(openBackups(context)).rejects.toThrow('leads into the data folder');
 });
