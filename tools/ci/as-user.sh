@@ -26,7 +26,7 @@ settings=(
 touch "$home/failures"
 chown --recursive nobody: "$home"
 cd "$project"
-umask 002
+umask 077
 status=0
 setpriv --reuid nobody --regid nogroup --clear-groups \
   env -i "PATH=$PATH" "HOME=$home" "TEST_FAILURES_FILE=$home/failures" "${settings[@]}" "$@" || status=$?
