@@ -97,7 +97,7 @@ describe('the agent', () => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const dispatcher = createGuardedAgent({ ...LIMITS, allowPrivate: true });
     expect((await request(`${url}/away`, { dispatcher })).statusCode).toBe(302);
-    await expect(request(url, { dispatcher }).then(({ body }) => body.text())).rejects.toThrow();
+    await expect(request(url, { dispatcher }).then(({ body }) => body.text())).rejects.toThrow('exceeded max size');
     await dispatcher.destroy();
     server.close();
   });

@@ -78,7 +78,9 @@ test('@hapi/hawk verifies our signature and payload hash', async () => {
   };
   const request = { method: 'POST', url: '/x?y=z', headers, connection: {} };
   await expect(hapiHawk.server.authenticate(request, async () => CREDENTIALS, { payload })).resolves.toBeDefined();
-  await expect(hapiHawk.server.authenticate(request, async () => CREDENTIALS, { payload: '{}' })).rejects.toThrow();
+  await expect(hapiHawk.server.authenticate(request, async () => CREDENTIALS, { payload: '{}' })).rejects.toThrow(
+    'Bad payload hash',
+  );
 });
 
 test("the MAC matches node:crypto's HMAC", () =>

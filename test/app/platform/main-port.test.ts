@@ -168,7 +168,7 @@ describe.each([
   test('a response that breaks off is an error for the client', async () => {
     const storage: RequestListener = (_request, response) => void response.write('a', () => response.destroy());
     const { get } = await start(isForwarded, { storage });
-    await expect(get('/1.5/1')).rejects.toThrow();
+    await expect(get('/1.5/1')).rejects.toThrow('terminated');
   });
 
   test.each([

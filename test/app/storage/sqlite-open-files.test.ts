@@ -253,7 +253,7 @@ describe.each([
     await until('the check', () => logged.includes('deleted or replaced'));
     const original = execFileSync('cat', [join(root, 'original')]);
     renameSync(join(root, 'original'), file);
-    await expect(service.ping()).rejects.toThrow();
+    await expect(service.ping()).rejects.toThrow('deleted or replaced while in use');
     await stop();
     expect([isSnapshotsLog(), readFileSync(file).equals(original)]).toEqual([true, true]);
   });
@@ -270,7 +270,7 @@ describe.each([
     for (const suffix of ['', '-wal', '-shm']) replaceByCopy(file + suffix);
     await stop();
     service = open();
-    await expect(service.ping()).rejects.toThrow();
+    await expect(service.ping()).rejects.toThrow(/the store cannot be opened|may have newer data/);
     expect(await service.write(2)).toBe(false);
     await until('the reason', () => logged.includes('may have newer data'));
     expect(findRescuedCopies()).toHaveLength(1);

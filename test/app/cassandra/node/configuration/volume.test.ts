@@ -157,7 +157,7 @@ test('writes the last-seen time before the identity file', async () => {
   // A directory at the file's path makes the write fail, which simulates a crash.
   await admit('new');
   await mkdir(join(folder, 'own/last-seen'), { recursive: true });
-  await expect(validateVolume(node(), START)).rejects.toThrow();
+  await expect(validateVolume(node(), START)).rejects.toThrow(/EISDIR.*last-seen/);
   expect(await readdir(join(folder, 'own'))).not.toContain('ring-node.json');
 });
 
