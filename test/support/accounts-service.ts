@@ -170,7 +170,7 @@ async function startKeysigner(domain: string, now: () => number) {
       maxDurationMs: 86_400_000,
       url,
       webheadSecrets: PAIR,
-      // These refill in real time, so that they never block a test whose clock stands still.
+      // These refill in real time, so that they never block a test whose clock is frozen.
       perUid: createRateLimit({ burst: 1000, perMinute: 1000, keysMax: 1000, now: Date.now }),
       perCaller: createRateLimit({ burst: 1000, perMinute: 1000, keysMax: 10, now: Date.now }),
       signaturesMax: 100,

@@ -140,6 +140,11 @@ export async function openStoreFixture({
   };
 }
 
+/** The fixture's context with some store operations replaced, to stage a race or a lagging replica. */
+export function contextWith({ context }: StoreFixture, operations: Partial<AccountStore>): CommandContext {
+  return { ...context, store: Object.create(context.store, Object.getOwnPropertyDescriptors(operations)) };
+}
+
 async function serve(commands: AccountWriter, store: AccountStore, log: typeof SILENT) {
   const url = 'http://127.0.0.1:1';
   const secrets = { current: { id: 'webhead-1', key: 'ab'.repeat(32) } };

@@ -137,13 +137,14 @@ describe.each(EMPTY_STORES)('%s', (storeName, open) => {
 
   // Only the SQL stores have this query.
   if (storeName === 'SQLite')
-    test('the newest reset link is not that of another account, nor a token of another kind', async () => {
+    test('the newest reset link is not a token of another account, kind or generation', async () => {
       await store.createOneTimeToken(
         tokenOf('passwordForgotToken', 3, foreign.account, { createdAt: LATER }),
         foreign.account,
       );
       await store.createOneTimeToken(tokenOf('accountResetToken', 4, own.account, { createdAt: LATER }), own.account);
       expect(await store.newestForgotTokenAt?.(own.account)).toBe(CREATED_AT);
+      expect(await store.newestForgotTokenAt?.({ ...own.account, generation: LATER })).toBeNull();
     });
 
   test('a confirming read returns the record that it names, without the secrets', async () => {

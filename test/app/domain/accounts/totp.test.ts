@@ -5,6 +5,7 @@ import { expect, test } from '@jest/globals';
 import { toBase32 } from '../../../../app/domain/accounts/base32.ts';
 import {
   codeBlockSeconds,
+  isRepeatedPass,
   newSecondFactor,
   tryCode,
   withNewBackupCodes,
@@ -79,4 +80,10 @@ test('a reset uses up only its own backup code, and new codes replace all old on
 test('remembers the last eight tokens that passed', () => {
   const passedBy = ['1', '2', '3', '4', '5', '6', '7', '8'];
   expect(attempt('287082', 59, { ...FACTOR, passedBy }).factor.passedBy.join(' ')).toBe('2 3 4 5 6 7 8 aa');
+});
+
+test('only the token that passed can repeat its code', () => {
+  const { factor } = attempt('287082', 59);
+  const mayRepeat = (storedId: string) => isRepeatedPass(factor, { kind: 'totp', code: '287082', storedId, now: 0 });
+  expect(['aa', 'bb'].map(mayRepeat)).toEqual([true, false]);
 });

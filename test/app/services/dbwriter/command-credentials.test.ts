@@ -8,6 +8,7 @@ import type { CommandName } from '../../../../app/storage/commands/table.ts';
 import { type CredentialChanges, type CredentialKind, seedUser } from '../../../support/seeded-user.ts';
 import {
   CONTEXT,
+  contextWith,
   openStoreFixture,
   proofOf,
   SESSION_IDLE_MS,
@@ -186,8 +187,7 @@ test.each<[CommandName, string, CredentialKind]>([
   const { add, account, setSecurity } = await seedUser(fixture);
   const signed = (await add(kind)).sign(path);
   const confirmedAccount = async () => ({ ...account, generation: account.generation + 1 });
-  const store = Object.create(fixture.store, { confirmedAccount: { value: confirmedAccount } });
-  expect(await run(command, signed, createCommands({ ...fixture.context, store }))).toBe('invalid-token');
+  expect(await run(command, signed, createCommands(contextWith(fixture, { confirmedAccount })))).toBe('invalid-token');
   await setSecurity({ suspendedAt: fixture.clock.now });
   expect(await run(command, signed)).toBe('suspended');
 });
@@ -199,7 +199,7 @@ test.each<[CommandName, string, string]>([
 ])(
   'with a second factor, %s needs the password and a full session of the same account',
   async (command, path, outcome) => {
-    // The clock stands still, so both accounts have the same generation.
+    // The clock is frozen, so both accounts have the same generation.
     const user = await seedUser(fixture);
     const other = await seedUser(fixture);
     await user.setSecurity({ secondFactor: newSecondFactor('00', fixture.clock.now) });
@@ -217,3 +217,14 @@ test.each<[CommandName, string, string]>([
     expect(await other.read()).toEqual(other.account);
   },
 );
+
+test.each([
+  ['phone_pairing', 300_000],
+  ['password_history', 600_000],
+])('a pending %s session can send codes for %d ms', async (payload, lifetimeMs) => {
+  const { sign } = await (await seedUser(fixture)).add('pendingSession', { payload });
+  fixture.clock.now += lifetimeMs - 1;
+  expect(await run('verifySessionCode', sign('/v1/session/verify/totp'))).toBe('no-totp');
+  fixture.clock.now += 1;
+  expect(await run('verifySessionCode', sign('/v1/session/verify/totp'))).toBe('invalid-token');
+});

@@ -145,3 +145,16 @@ test('a refresh token is destroyed once, and only if it belongs to a client', as
   expect([await destroy(refresh), await destroy(refresh)]).toEqual(['destroyed', 'unknown-token']);
   expect(await destroy(await user.add('refreshToken', { clientId: null }))).toBe('unknown-token');
 });
+
+test.each([
+  ['profile', null],
+  [SYNC_SCOPE, ANDROID_ID],
+])(
+  'after a grant of %s, the device from before a password change belongs to the client %s',
+  async (scope, clientId) => {
+    const { sign, addDevice } = await user.add('sessionToken', { origin: 'password-change' });
+    await addDevice();
+    await fixture.writer.createRefreshToken({ ...sign('/v1/token'), clientId: ANDROID_ID, scope });
+    expect(await fixture.store.devicesOf(user.account)).toMatchObject([{ session: { clientId } }]);
+  },
+);

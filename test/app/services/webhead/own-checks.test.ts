@@ -4,7 +4,8 @@ import { setImmediate } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
 import { decodeJwt } from 'jose';
 import { serviceError } from '../../../../app/domain/accounts/service-errors.ts';
-import { IOS_ID, SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
+import { storedBearerId } from '../../../../app/domain/accounts/tokens.ts';
+import { IOS_ID, SESSION_SCOPE, SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { type CredentialKind, type SeededCredential, type SeededUser, seedUser } from '../../../support/seeded-user.ts';
 import { ANDROID, AUTH_PW, NOTES, type SignedInClients, signUp } from '../../../support/signed-in-clients.ts';
@@ -227,4 +228,45 @@ test("each session's use is written once an hour", async () => {
   for (const credential of [first, first, second]) await refresh(credential);
   await setImmediate();
   expect(touch).toHaveBeenCalledTimes(2);
+});
+
+test.each([
+  ['a browser that holds the session', ANDROID, true, false],
+  ['a browser with another session', ANDROID, false, true],
+  ['an app that holds the session', NOTES, true, true],
+])(
+  'a grant is signed out with its session only if one browser holds both: %s',
+  async (_who, client_id, holdsSession, survives) => {
+    const session = await client.login();
+    const redemption = await client.authorize(session, { client_id, scope: 'profile' });
+    const tokens = await client.redeem(redemption, holdsSession ? session : client.owner);
+    await client.signOut({ refreshTokenId: storedBearerId('refreshToken', tokens.refresh_token) });
+    expect(await client.valid(tokens.refresh_token, tokens.access_token, session)).toEqual([false, false, survives]);
+  },
+);
+
+test('a replayed code revokes its tokens and those issued from them', async () => {
+  const redemption = await client.authorize(client.owner, { scope: SESSION_SCOPE, access_type: 'online' });
+  const { access_token, session_token } = await client.redeem(redemption);
+  const tokens = [access_token, session_token, await client.refreshTokenFor(session_token), client.owner];
+  expect(await client.valid(...tokens)).toEqual([true, true, true, true]);
+  await client.send('/v1/token', redemption);
+  expect(await client.valid(...tokens)).toEqual([false, false, false, true]);
+});
+
+test('a reset OTP must match in full, and reaches the dbwriter only for its own address and for an hour', async () => {
+  const { email, uid } = user.account;
+  await client.must('/v1/password/forgot/send_otp', { email });
+  const { token = '', code = '' } = accounts.fixture.mails.findLast((mail) => mail.kind === 'reset-password') ?? {};
+  const verify = async (changes: object) =>
+    (await client.send('/v1/password/forgot/verify_otp', { email, code: token + code, ...changes })).body;
+  clock.now += 3_599_999;
+  for (const wrong of [token + '0'.repeat(32), `${token}${code}0`, `0${token}${code}`])
+    expect(await verify({ code: wrong })).toMatchObject({ errno: 105 });
+  expect(await verify({})).toEqual({ token, code, uid, emailToHashWith: email });
+  const command = jest.spyOn(accounts.service.writer, 'checkForgotOtp');
+  expect(await verify({ email: client.email })).toMatchObject({ errno: 105 });
+  clock.now += 1;
+  expect(await verify({})).toMatchObject({ errno: 105 });
+  expect(command).not.toHaveBeenCalled();
 });
