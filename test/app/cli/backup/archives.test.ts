@@ -68,6 +68,12 @@ test.each<[string, readonly Buffer[], RegExp]>([
   await expect(unpackEndless(entries)).rejects.toThrow(reason);
 });
 
+test('an archive with an unlisted file before its manifest is rejected', async () => {
+  const tar = Buffer.concat([entry('secrets/a', 'x'), entry('contents.json', MANIFEST), TAR_END]);
+  const options = { source: Readable.from([gzipSync(tar)]), owner: undefined, onBytes: () => undefined };
+  await expect(unpackInto(folder.path, options)).rejects.toThrow('secrets/a in it is damaged');
+});
+
 test('a rejected archive leaves only lock files in a new folder', async () => {
   const file = join(folder.path, 'other.tar.gz');
   const data = join(folder.path, 'data');

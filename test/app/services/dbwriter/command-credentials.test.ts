@@ -35,6 +35,11 @@ const KINDS = [
   'passwordForgotToken',
 ] as const;
 
+const SHORT_LIVED_COMMANDS = {
+  phone_pairing: ['verifySessionCode', 'destroySession', 'createAuthorizationCode'],
+  password_history: ['verifySessionCode', 'destroySession'],
+};
+
 /** The union of the commands' other fields. Each command reads only its own. */
 const FIELDS = {
   mail: {},
@@ -92,6 +97,9 @@ test.each<[CommandName, 'GET' | 'POST', string, readonly CredentialKind[], strin
 
   for (const kind of KINDS.filter((other) => !kinds.includes(other)))
     await expectRejected(kind, (await add(kind)).sign(path, method));
+  for (const [reason, commands] of Object.entries(SHORT_LIVED_COMMANDS))
+    if (!commands.includes(command))
+      await expectRejected(reason, (await add('sessionToken', { origin: reason })).sign(path, method));
   for (const kind of kinds) {
     const flaws: CredentialChanges[] = [
       { deadAt: fixture.clock.now },
