@@ -159,8 +159,10 @@ async function checkPasswordAcrossRegions(
         await limits.recordFailure({ clientAddress: request.clientAddress, email: localAccount.email });
       throw error;
     });
+  // SQL stores find the account by its uid alone, but guesses are limited by the address.
+  if (account?.normalizedEmail !== localAccount.normalizedEmail) return { outcome: 'unknown-account' };
   const globalResult = await checkAgainstAccount(context, account, attempt);
-  if (account !== undefined && globalResult.outcome === 'wrong-password') {
+  if (globalResult.outcome === 'wrong-password') {
     // Clients salt the password with the email address as typed, so a retry with another spelling may succeed.
     const spelling = await spellingToTry(context, account, attempt);
     const failure = { clientAddress: request.clientAddress, email: account.email, hasSpellingHint: spelling !== null };

@@ -236,3 +236,10 @@ test.each([
   fixture.clock.now += 1;
   expect(await run('verifySessionCode', sign('/v1/session/verify/totp'))).toBe('invalid-token');
 });
+
+test("a password is not checked under another account's address, whose limit on guesses would apply", async () => {
+  const { withPassword } = await seedUser(fixture);
+  const { email } = (await seedUser(fixture)).account;
+  expect(await run('startPasswordChange', { ...withPassword, email })).toBe('unknown-account');
+  expect(await run('startPasswordChange', withPassword)).toBe('started');
+});
