@@ -3,6 +3,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { terminateProcess } from '../app/platform/child.ts';
 import { poll, systemClock } from '../app/platform/waiting.ts';
+import { ISOLATING_VARIABLES } from './test-environment.ts';
 
 const POLL_INTERVAL_MS = 50;
 
@@ -15,7 +16,7 @@ export function forkService(
   { stdout = 'ignore', stderr = 'inherit' }: { readonly stdout?: Output; readonly stderr?: Output } = {},
 ): ChildProcess {
   return fork(program, {
-    env: { PATH: process.env['PATH'], ...env },
+    env: { PATH: process.env['PATH'], ...ISOLATING_VARIABLES, ...env },
     execArgv: ['--disable-warning=ExperimentalWarning'],
     stdio: ['ignore', stdout, stderr, 'ipc'],
   });

@@ -64,6 +64,15 @@ test('a child process with variables of its own is isolated too, unless it overr
   expect((await promisify(execFile)('/bin/sh', script, options)).stdout).toBe('/dev/null true own\n');
 });
 
+test('a process that the box forks is isolated too', () => {
+  const names = ['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE', 'AWS_EC2_METADATA_DISABLED'];
+  const folder = homeWith({ 'role.cjs': `console.log(${names.map((name) => `process.env.${name}`)});` });
+  const box = `const { forkRole } = require('./app/box/processes/role-process.ts');
+    forkRole({ program: process.argv[1], settings: {}, nodeFlags: [], output: 1 });`;
+  const output = execFileSync(process.execPath, ['--eval', box, join(folder, 'role.cjs')], { encoding: 'utf8' });
+  expect(output).toBe('/dev/null /dev/null true\n');
+});
+
 test("Git uses neither the user's configuration nor their ignore file", () => {
   const HOME = homeWith({ '.gitconfig': 'not a configuration', '.config/git/ignore': '*', 'project/notes': '' });
   const options = { cwd: join(HOME, 'project'), env: { PATH: process.env['PATH'], HOME }, encoding: 'utf8' } as const;

@@ -33,6 +33,10 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     // Additional trusted CAs, for example for a home network or a mail server.
     NODE_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'],
+    // A role must not look for AWS credentials where its parent was told not to.
+    AWS_CONFIG_FILE: process.env['AWS_CONFIG_FILE'],
+    AWS_SHARED_CREDENTIALS_FILE: process.env['AWS_SHARED_CREDENTIALS_FILE'],
+    AWS_EC2_METADATA_DISABLED: process.env['AWS_EC2_METADATA_DISABLED'],
     // Saves memory: by default, glibc creates a malloc arena per thread.
     MALLOC_ARENA_MAX: '2',
     ...settings,
