@@ -1,6 +1,7 @@
 /** Runs the quick tests, or the lane that `tools/test.ts` selects. docs/development/testing.md describes the lanes. */
 
 import './cli/release/esbuild-without-thread.ts';
+import inspector from 'node:inspector';
 import { join } from 'node:path';
 import { buildArgv } from 'jest';
 import { LANES, namesOtherLane, testMatchOf } from './tools/test-lanes.ts';
@@ -13,8 +14,8 @@ export default async () => {
   const { _: paths, testPathPatterns = [], runTestsByPath } = await buildArgv();
   const patterns = [...paths, ...testPathPatterns].map(String);
   const testMatch = runTestsByPath ? ['**/*.test.ts'] : testMatchOf(lane, patterns);
-  // A test of another lane, or one with many more generated cases, may take an hour.
-  const areTestsShort = lane === 'plain' && !namesOtherLane(patterns) && !process.env.FUZZ_CASES;
+  // A test of another lane, with many more generated cases or in a debugger may take an hour.
+  const areTestsShort = lane === 'plain' && !namesOtherLane(patterns) && !process.env.FUZZ_CASES && !inspector.url();
   return { ...COMMON, ...(areTestsShort ? STUCK_FILE_CHECK : {}), testMatch, maxWorkers: LANES[lane].workers };
 };
 

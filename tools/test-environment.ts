@@ -9,7 +9,7 @@ const INHERITED = [
   // The product must work in every time zone and language, so the tests do not hide them.
   /^(TZ|TZDIR|LANG|LANGUAGE|LOCPATH|LC_\w+)$/,
   // Registries and CAs for installations.
-  /^((npm|NPM_CONFIG|PIP|MAVEN|MAMBA|CONDA)_.+|GOPROXY)$/,
+  /^((npm|NPM_CONFIG|PIP|MAVEN|MAMBA|CONDA)_.+|CONDARC|GOPROXY|GOSUMDB|NPM_TOKEN|NODE_AUTH_TOKEN)$/,
   /^(NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|(CURL|REQUESTS)_CA_BUNDLE)$/,
   // The test runner.
   /^(CI|JEST_WORKER_ID|ESBUILD_\w+|NODE_(ENV|COMPILE_CACHE))$/,

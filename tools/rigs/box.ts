@@ -5,7 +5,9 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ServerCertificate } from '../../app/cli/firefox/certificate.ts';
+import { findMysqld } from '../../cli/mysql/mysqld.ts';
 import { becomesReady, stopProcess } from '../service-process.ts';
+import { installEnvironment } from '../test-environment.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';
 import { descendantProcesses } from './processes.ts';
 
@@ -81,6 +83,8 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
       ? ['--data', folder, '--port', '0', '--mail-port', '0', ...commonParameters, ...parameters]
       : [];
   const boxVariables = variables && { BOX_DATA_FOLDER: folder, BOX_PORT: '0', BOX_MAIL_PORT: '0', ...variables };
+  // The box would download MySQL itself, but it does not get the shell's proxy.
+  if (args.includes('mysql')) await findMysqld({ environment: installEnvironment() });
   const child = spawn(command[0], [...command.slice(1), ...args], {
     cwd: ROOT,
     env: { ...process.env, ...options.environment, ...boxVariables },

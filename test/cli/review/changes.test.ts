@@ -25,7 +25,7 @@ const SYNTHESIZED = JSON.parse(
     process.execPath,
     ['--disable-warning=ExperimentalWarning', 'test/cli/review/support/synthesize-changes.ts'],
     {
-      env: { ...process.env, NODE_OPTIONS: '' },
+      env: { ...process.env, LC_ALL: 'C' },
       encoding: 'utf8',
       maxBuffer: OUTPUT_BYTES_MAX,
     },

@@ -17,6 +17,7 @@ import {
 import { type StretcherProcess, startStretcher } from '../../../../../app/services/webhead/stretcher/process.ts';
 import { descendantProcesses, signalProcess } from '../../../../../tools/rigs/processes.ts';
 import { until } from '../../../../../tools/waiting.ts';
+import { testOnLinux } from '../../../../support/linux-only.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 
@@ -103,7 +104,7 @@ test('reports a missing stretcher as busy', async () => {
   await unreachable.close();
 });
 
-test(
+testOnLinux(
   'restarts a crashed stretcher',
   async () => {
     const [child] = (await descendantProcesses(process.pid)).filter(({ command }) =>
