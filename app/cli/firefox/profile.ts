@@ -26,7 +26,7 @@ export async function writePreferences(profileFolder: string, preferences: Prefe
 }
 
 /**
- * Removes the outdated lines of a file, if it exists, and appends `text`. All other bytes and the mode are kept.
+ * Removes the outdated lines of a file, if it exists, and appends `text`. All other bytes, the mode and the owner are kept.
  * @throws Error for a symbolic link, whose target other profiles may share
  */
 export async function replaceLines(file: string, isOutdated: (line: string) => boolean, text: string): Promise<void> {
@@ -41,5 +41,9 @@ export async function replaceLines(file: string, isOutdated: (line: string) => b
   const keptText = lines.filter((line) => !isOutdated(line)).join('\n');
   const separator = keptText === '' || keptText.endsWith('\n') ? '' : '\n';
   const content = Buffer.concat([Buffer.from(keptText, 'latin1'), Buffer.from(separator + text)]);
-  await writeFileAtomically(file, content, { setAccess: (handle: FileHandle) => handle.chmod(stats.mode) });
+  const setAccess = async (handle: FileHandle): Promise<void> => {
+    if (process.getuid?.() === 0) await handle.chown(stats.uid, stats.gid);
+    await handle.chmod(stats.mode);
+  };
+  await writeFileAtomically(file, content, { setAccess });
 }
