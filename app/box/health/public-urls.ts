@@ -19,7 +19,7 @@ const REPEAT_AFTER_PASS_MS = HOUR_MS;
 const REPEAT_AFTER_FAILURE_MS = 10_000;
 const WARNING =
   'a public URL does not lead to this server; ignore this if users can sync, because the server does not need to reach it';
-/** What a login proxy responds to a request without its cookie. */
+/** The statuses that a login proxy returns for a request without its cookie. */
 const LOGIN_STATUSES = [302, 303, 307, 401, 403];
 
 interface Probe {

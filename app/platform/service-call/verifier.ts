@@ -48,7 +48,8 @@ interface SignedCallOptions {
 
 /**
  * Protects every route of a Fastify scope except the health checks. A route runs only if the call's signature, age and
- * body are valid, and then has the caller's request id. Otherwise the scope's error handler gets a `CallRefused`.
+ * body are valid. The request then gets `callerName` and the caller's request id.
+ * Otherwise the scope's error handler gets a `CallRefused`.
  */
 export function requireSignedCalls(scope: FastifyInstance, { url, callers, now }: SignedCallOptions): void {
   const serviceUrl = new URL(url);

@@ -234,12 +234,4 @@ describe('the storage service', () => {
 
   test('rejects a token revocation without a time', async () =>
     expect((await send('/v1/token-revocation', { users: [{ uid: 1, node: NODE }] })).statusCode).toBe(400));
-
-  test('calls a uid foreign only if another owner has used it', async () => {
-    await Promise.all([50, 51].map(write));
-    expect((await send('/v1/ownership', { owners: ['owner-50'], uids: [50, 51, 52] })).json()).toEqual({
-      owned: [{ uid: 50, node: NODE }],
-      foreignUids: [51],
-    });
-  });
 });

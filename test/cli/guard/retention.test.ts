@@ -41,7 +41,7 @@ test.each([
       ),
     ),
   ).toBe(true);
-  expect(judge(compareStacks({ before: after, after: before }), []).refused).toEqual([]);
+  expect(verdictOf(after, before).refused).toEqual([]);
 });
 
 const bucket = (...rules: Properties[]) => ({
@@ -121,7 +121,7 @@ test('backups that are no longer copied to another account are a loss', () => {
     'us-west-2:333333333333:backup-vault',
     'us-west-2:777777777777:backup-vault',
   );
-  expect(judge(compareStacks({ before: copied.after, after: copied.before }), []).refused[0]?.lost).toBe(
+  expect(verdictOf(copied.after, copied.before).refused[0]?.lost).toBe(
     'future backup copies in another account (previously kept for 35 days)',
   );
 });
@@ -131,7 +131,7 @@ test('the review and the guard both report fewer days of Aurora backups', () => 
   expect(reviewText(longer.after, longer.before)).toContain('**Data or backups are permanently lost.**');
   const lines = reportLines({
     base: 'abc',
-    ...judge(compareStacks({ before: longer.after, after: longer.before }), []),
+    ...verdictOf(longer.after, longer.before),
   });
   expect(lines[2]).toContain('restore points older than 1 day (previously kept for 35 days)');
   expect(lines.at(-1)).toBe('Guard failed: 1 unaccepted finding, compared with abc.');

@@ -18,7 +18,7 @@ import { hardenedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 import { editedStack, environmentStacks } from '../review/support/edited-stacks.ts';
 import { reviewText } from '../review/support/review-text.ts';
-import { DATA, launchTemplate } from './support/small-stacks.ts';
+import { DATA, launchTemplate, verdictOf } from './support/small-stacks.ts';
 
 type Stacks = readonly AssembledStack[];
 
@@ -37,9 +37,7 @@ const replaced = (stacks: Stacks, from: string | RegExp, to: string): Stacks =>
   JSON.parse(JSON.stringify(stacks).replaceAll(from, to));
 const withQuota = (mib: number) => replaced(RAISED, 'QUOTA_MIB=5000', `QUOTA_MIB=${mib}`);
 const findings = (before: Stacks, after: Stacks) =>
-  judge(compareStacks({ before, after }), []).refusedByAws.map(
-    ({ resource, what }) => `${resource.replace(/[0-9A-F]{8}$/, '')} ${what}`,
-  );
+  verdictOf(before, after).refusedByAws.map(({ resource, what }) => `${resource.replace(/[0-9A-F]{8}$/, '')} ${what}`);
 
 describe('the Sync quota', () => {
   const lowered = (from: number, to: number) =>

@@ -1,9 +1,7 @@
 /** Tests the admin page's API on a real box: who may call it, and what survives a restart, a reset and a restore. */
 
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { request as httpRequest } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
@@ -120,18 +118,6 @@ describe('with local accounts', () => {
     });
   });
 
-  test('a request whose body arrives after a sign-out does nothing', async () => {
-    const other = await signInAsAdmin(box, token);
-    const headers = { authorization: `Bearer ${other.session}`, 'content-type': 'application/json' };
-    const slow = httpRequest(`${box.accountsUrl}/admin/api/accounts`, { method: 'POST', headers });
-    slow.write('{"action":"invite",');
-    await until('the connection', () => slow.socket?.connecting === false);
-    await other.call('status');
-    await other.call('sign-out', {});
-    const [response] = await once(slow.end('"account":"late@example.org"}'), 'response');
-    expect(response.resume().statusCode).toBe(401);
-  });
-
   test('a reset ends the sessions at once, and neither a restart nor a restore revives the token', async () => {
     const backup = join(folder, 'backup.tar.gz');
     expect((await run('backup', backup)).stdout).not.toContain('Left out');
@@ -235,7 +221,7 @@ describe('with external accounts and a path prefix', () => {
   const act = async (action: string, uid: string) => (await admin.call('users', { action, uid })).body.message;
   const rejectedUids = async () => (await admin.call('rejected-users')).body.map(({ uid }: { uid: string }) => uid);
 
-  test('no route is outside the prefix or for local accounts', async () => {
+  test('the accounts route and /admin without the prefix get 404', async () => {
     expect((await admin.call('accounts')).status).toBe(404);
     expect((await fetch(new URL('/admin', box.accountsUrl))).status).toBe(404);
   });

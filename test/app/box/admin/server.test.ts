@@ -41,14 +41,14 @@ const send = (route: Route, session: string) =>
   server.app.inject({ ...route, headers: { authorization: `Bearer ${session}` } });
 
 describe.each([
-  ['local accounts', undefined, ['/admin/api/accounts']],
-  ['external accounts', 'https://accounts.example', ['/admin/api/users']],
-])('with %s, each route that is not public', (_mode, accountsUrl, listUrls) => {
+  ['local accounts', undefined, '/admin/api/accounts'],
+  ['external accounts', 'https://accounts.example', '/admin/api/users'],
+])('with %s, each route that is not public', (_mode, accountsUrl, listUrl) => {
   useBox(accountsUrl);
   function protectedRoutes(): readonly Route[] {
     const routes = server.routes.filter(({ method, url }) => !PUBLIC_ROUTES.test(`${method} ${url}`));
     const lists = routes.filter(({ method, url }) => method === 'GET' && /\/(accounts|users)$/.test(url));
-    expect(lists.map(({ url }) => url)).toEqual(listUrls);
+    expect(lists.map(({ url }) => url)).toEqual([listUrl]);
     return routes;
   }
   const bearerAfter = async (change: (session: string) => unknown) => {

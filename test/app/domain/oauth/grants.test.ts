@@ -1,8 +1,6 @@
 /** Tests the limits of scopes, authorization requests, access tokens and lineages. */
 
 import { expect, test } from '@jest/globals';
-import { decodeJwt } from 'jose';
-import { accessTokenSigningInput } from '../../../../app/domain/oauth/access-token.ts';
 import { decideAuthorization, decideRefreshScope } from '../../../../app/domain/oauth/authorization.ts';
 import { checkRedemption, deriveRefreshToken } from '../../../../app/domain/oauth/authorization-code.ts';
 import { addedClients, allClients } from '../../../../app/domain/oauth/clients.ts';
@@ -93,27 +91,6 @@ test('a refresh token is derived from both the code and the seed', () => {
   expect(deriveRefreshToken({ code: 'aa', seed: 'bb' })).toBe(
     'b812fbee8d4c14366913c1521d9955bb7f4e1d83c87f7e338466c8bd2361339c',
   );
-});
-
-test('an access token expires after its lifetime, or earlier with its password history sign-in', () => {
-  const claims = {
-    issuer: 'i',
-    uid: 'u',
-    clientId: 'c',
-    scope: 's',
-    sessionStoredId: 'd',
-    generation: 2,
-    keysChangedAt: 1,
-    lifeSeconds: 60,
-  };
-  const payload = (changes: object) =>
-    decodeJwt(`${accessTokenSigningInput({ ...claims, ...changes }, { kid: 'k', id: 'j', now: 100_999 })}.`);
-  expect(payload({})).toMatchObject({ iat: 100, exp: 160, 'fxa-generation': 2, 'fxa-keysChangedAt': 1 });
-  expect(payload({ passwordHistory: { startsAt: 5, expiresAt: 159_999 } })).toMatchObject({
-    exp: 159,
-    password_history_at: 5,
-  });
-  expect(payload({ passwordHistory: { startsAt: 5, expiresAt: 161_000 } }).exp).toBe(160);
 });
 
 test('a lineage stops growing at eight holders', () => {

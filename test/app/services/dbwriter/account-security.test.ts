@@ -70,7 +70,7 @@ test.each([
   expect((await fixture.writer.verifySessionCode(input)).outcome).toBe(outcome);
 });
 
-test('with a second factor, a password change ends only with a live session of the same account', async () => {
+test('with a second factor, a password change can be finished only with a live session of the same account', async () => {
   await enableSecondFactor();
   const signed = (await user.add('passwordChangeToken')).sign('/v1/password/change/finish');
   const input = { ...signed, ...(await newPassword()), wrapKb: '00'.repeat(32) };
@@ -113,7 +113,7 @@ test('a user cannot lock their account in production', async () => {
   expect(await production.lockAccount(user.withPassword)).toEqual({ outcome: 'not-in-production' });
 });
 
-test('a reset link that is kept yields one reset token for each try, and a last one', async () => {
+test('with keep=true, a reset link works four times', async () => {
   await fixture.writer.sendForgotCode({ email: user.account.email, mail: {}, request: CONTEXT });
   const { token = '', code = '' } = fixture.mails.findLast((mail) => mail.kind === 'reset-password') ?? {};
   const proof = proofOf('passwordForgotToken', token, 'POST', '/v1/password/forgot/verify_code?keep=true');

@@ -61,7 +61,7 @@ test.each([
   ['clientId', 'a'.repeat(16), 'a'.repeat(17)],
   ['sessionStoredId', 'a'.repeat(64), 'a'.repeat(63)],
   ['issuer', undefined, 'https://other.example'],
-])('%s is rejected just past its limit (%#)', async (field, allowed, rejected) =>
+])('%s accepts a valid value and rejects an invalid one (%#)', async (field, allowed, rejected) =>
   expect([(await sign({ [field]: allowed })).status, (await sign({ [field]: rejected })).status]).toEqual([200, 400]),
 );
 

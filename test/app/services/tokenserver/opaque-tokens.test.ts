@@ -65,7 +65,7 @@ test('a revoked token is rejected five minutes after its verification, even if i
   expect([await verifyAt(301_000), await verifyAt(301_001)]).toEqual([`${UID}@a`, 'INVALID_CREDENTIALS']);
 });
 
-test("a user's replaced key no longer has calls of its own", () => {
+test('after a key change, only the new client state bypasses the shared verification limit', () => {
   const limit = createVerificationLimit(() => 0);
   for (const clientState of ['old', 'new']) limit.noteAdmitted({ email: `${UID}@a`, clientState });
   for (let sent = 0; sent < 30; sent += 1) limit.mayCall('');

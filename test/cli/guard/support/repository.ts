@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 type Files = Readonly<Record<string, string>>;
 
 export function git(cwd: string, ...parameters: readonly string[]): string {
-  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org', '-c', 'commit.gpgsign=false'];
+  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org'];
   return execFileSync('git', [...identity, ...parameters], { cwd, encoding: 'utf8', stdio: 'pipe' }).trim();
 }
 
