@@ -109,7 +109,7 @@ describe('the health check routes', () => {
   test('report liveness and the version, also under the path prefix', async () => {
     const { app } = await startServer();
     for (const prefix of ['', '/prefix']) {
-      expect((await app.inject(`${prefix}/__lbheartbeat__`)).json()).toEqual({});
+      expect((await app.inject(`${prefix}/__lbheartbeat__`)).json()).toStrictEqual({});
       expect((await app.inject(`${prefix}/__version__`)).body).toBe(
         '{\n  "version": "1.2.3",\n  "commit": "c0ffee",\n  "source": "picl-idp",\n  "release": "abc"\n}\n',
       );

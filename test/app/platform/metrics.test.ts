@@ -12,7 +12,7 @@ afterEach(() => end?.());
 
 test('take returns counters, durations and gauges, then resets and omits unused ones', () => {
   const metrics = createMetrics();
-  expect(metrics.take()).toEqual({});
+  expect(metrics.take()).toStrictEqual({});
   let waiting = 3;
   const endGauge = metrics.gauge('waiting', () => waiting);
   metrics.gauge('waiting', () => 1);

@@ -102,7 +102,7 @@ describe('an image that the deploy bakes', () => {
 
   test('is not exported as a stack output', () => {
     const { Outputs = {}, ...rest } = bakedTemplate(imagesOf(release()).service).toJSON();
-    expect(Outputs).toEqual({});
+    expect(Outputs).toStrictEqual({});
     expect(JSON.stringify(rest)).not.toContain('ImageId');
   });
 

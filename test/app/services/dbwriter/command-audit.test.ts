@@ -163,7 +163,7 @@ describe('beyond the log allowance of an account', () => {
   test('sign-outs that revoke nothing are limited, and do not hide one that does', async () => {
     const { owner, must, login, refreshTokenFor } = await signUp(service);
     const token = await refreshTokenFor(owner);
-    await repeat(async () => expect(await must('/v1/oauth/destroy', { token })).toEqual({}));
+    await repeat(async () => expect(await must('/v1/oauth/destroy', { token })).toStrictEqual({}));
     expect(count('destroyRefreshToken')).toBeLessThan(REPEATS);
     const signOutOthers = () => must('/v1/account/attached_client/destroy_others', {}, bySession(owner));
     await repeat(signOutOthers);

@@ -117,7 +117,7 @@ test("a user's read waits for the flush of an administrative deletion", async ()
   flush.resolve();
   await deleting;
   (await reach(1)).resolve();
-  expect((await reading).json).toEqual({});
+  expect((await reading).json).toStrictEqual({});
 });
 
 test('health checks flush only for a test write, and fail until its flush succeeds', async () => {

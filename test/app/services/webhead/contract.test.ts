@@ -124,7 +124,7 @@ describe('sign-up', () => {
     accounts.fixture.transport.gone = false;
     expect((await resend()).status).toBe(200);
     expect((await status()).body).not.toHaveProperty('mailFailedAt');
-    expect((await resend()).body).toEqual({});
+    expect((await resend()).body).toStrictEqual({});
     expect(accounts.fixture.mails.at(-1)).toMatchObject({ kind: 'verify-email', to: email });
   });
 
@@ -148,7 +148,7 @@ describe('sign-up', () => {
     const unlock = async () => (await call('POST', '/v1/account/unlock/resend_code', { body: { email } })).body;
     expect(await unlock()).toMatchObject({ errno: 122 });
     await call('POST', '/v1/account/lock', { body: { email, authPW } });
-    expect(await unlock()).toEqual({});
+    expect(await unlock()).toStrictEqual({});
     expect(await unlock()).toEqual({ mailFailedAt });
 
     accounts.fixture.transport.gone = false;
@@ -198,7 +198,7 @@ describe('email verification', () => {
       sessionVerified: false,
     });
     expect((await verify({ uid: uid.toUpperCase(), code, service: 'sync', reminder: 'first' })).status).toBe(200);
-    expect((await verify({ uid, code: '0'.repeat(32) })).body).toEqual({});
+    expect((await verify({ uid, code: '0'.repeat(32) })).body).toStrictEqual({});
     expect(
       (await call('GET', '/v1/recovery_email/status?reason=push', { signed: bySession(token) })).body,
     ).toMatchObject({ verified: true });
@@ -272,7 +272,7 @@ describe('devices', () => {
     const { token } = await create();
     const notify = (body: object) => call('POST', '/v1/account/devices/notify', { body, signed: bySession(token) });
     const payload = { version: 1, command: 'sync:collection_changed', data: { collections: ['tabs'] } };
-    expect((await notify({ to: 'all', payload })).body).toEqual({});
+    expect((await notify({ to: 'all', payload })).body).toStrictEqual({});
     expect(accounts.pushed.at(-1)).toEqual({ devices: [], payload: JSON.stringify(payload) });
     expect((await notify({ to: 'all', payload: { version: 1, command: 'rm -rf', data: {} } })).body).toMatchObject({
       errno: 107,

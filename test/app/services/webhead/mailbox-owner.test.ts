@@ -62,7 +62,7 @@ describe.each(STORES)('on $name', ({ open }) => {
       expect(tries).toEqual([2, 1, 0, 0]);
       await exhaustResetMails();
       const [first, second] = service.mails('reset-password');
-      expect(await resetByLink(first)).toEqual({});
+      expect(await resetByLink(first)).toStrictEqual({});
       expect(await followResetLink(second)).toMatchObject({ errno: 110 });
     });
 
@@ -73,7 +73,7 @@ describe.each(STORES)('on $name', ({ open }) => {
         await stranger('/password/forgot/resend_code', {}, bearer('passwordForgotToken', passwordForgotToken));
       service.clock.now += 2 * MINUTE_MS;
       await owner('/password/forgot/send_code', { email });
-      expect(await resetByLink()).toEqual({});
+      expect(await resetByLink()).toStrictEqual({});
     });
 
     test('can be reset while an attacker who has the password keeps changing it', async () => {
@@ -84,8 +84,8 @@ describe.each(STORES)('on $name', ({ open }) => {
       expect(errnos).toEqual([...Array(5).fill(undefined), 114]);
       expect(service.mails('password-changed')).toHaveLength(5);
       await owner('/password/forgot/send_code', { email });
-      expect(await resetByLink()).toEqual({});
-      expect(await changePassword(owner, OWN)).toEqual({});
+      expect(await resetByLink()).toStrictEqual({});
+      expect(await changePassword(owner, OWN)).toStrictEqual({});
     });
 
     test('gets the unlock link when it is locked, even if no reset email can be sent', async () => {
@@ -93,7 +93,7 @@ describe.each(STORES)('on $name', ({ open }) => {
       await guessFromManyAddresses('198.51.100');
       expect(await owner('/account/login', OWN)).toMatchObject({ errno: 121 });
       const [{ uid, code } = { uid: '', code: '' }] = service.mails('unlock-account');
-      expect(await owner('/account/unlock/verify_code', { uid, code })).toEqual({});
+      expect(await owner('/account/unlock/verify_code', { uid, code })).toStrictEqual({});
       expect(await owner('/account/login', OWN)).toMatchObject({ verified: true });
     });
 
@@ -169,8 +169,8 @@ describe.each(STORES)('on $name', ({ open }) => {
       expect((await followVerifyLinks(bearer('sessionToken', other.sessionToken))).at(-1)).toMatchObject({
         errno: 105,
       });
-      expect((await followVerifyLinks(bearer('sessionToken', sessionToken))).at(-1)).toEqual({});
-      expect(await owner('/account/destroy', OWN)).toEqual({});
+      expect((await followVerifyLinks(bearer('sessionToken', sessionToken))).at(-1)).toStrictEqual({});
+      expect(await owner('/account/destroy', OWN)).toStrictEqual({});
     });
 
     test("that is blocked by a stranger's sign-ups leaves their account contested", async () => {
@@ -221,7 +221,7 @@ describe.each(STORES)('on $name', ({ open }) => {
       await stranger('/account/destroy', STRANGERS);
       service.clock.now += 1;
       await owner('/account/create', OWN);
-      expect((await followVerifyLinks()).at(-1)).toEqual({});
+      expect((await followVerifyLinks()).at(-1)).toStrictEqual({});
     });
   });
 });

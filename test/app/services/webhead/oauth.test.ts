@@ -212,7 +212,7 @@ test('the key rotation timestamp is returned only for Sync scopes and survives a
   });
   user.sessionToken = changed?.sessionToken ?? '';
   expect(await age()).toEqual(born);
-  expect(await client.scopedKeyData(user.sessionToken, { clientId: DESKTOP, scope: 'profile' })).toEqual({});
+  expect(await client.scopedKeyData(user.sessionToken, { clientId: DESKTOP, scope: 'profile' })).toStrictEqual({});
 });
 
 test('a mobile client gets a refresh token for its new session after a password change', async () => {

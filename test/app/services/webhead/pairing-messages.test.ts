@@ -28,10 +28,11 @@ test('the token and the messages have the documented format', async () => {
 test('a message opens only unchanged, in its own mailbox and direction, and with its secret', async () => {
   const message = await encryptMessage(code, 'request', { a: 1 });
   expect(await decryptMessage(code, 'request', message)).toEqual({ a: 1 });
-  expect(await decryptMessage(code, 'response', message)).toEqual({});
-  expect(await decryptMessage({ ...code, id: 'b'.repeat(22) }, 'request', message)).toEqual({});
-  expect(await decryptMessage({ ...code, secret: createSecret() }, 'request', message)).toEqual({});
-  for (const changed of [message.slice(4), 'a', '']) expect(await decryptMessage(code, 'request', changed)).toEqual({});
+  expect(await decryptMessage(code, 'response', message)).toStrictEqual({});
+  expect(await decryptMessage({ ...code, id: 'b'.repeat(22) }, 'request', message)).toStrictEqual({});
+  expect(await decryptMessage({ ...code, secret: createSecret() }, 'request', message)).toStrictEqual({});
+  for (const changed of [message.slice(4), 'a', ''])
+    expect(await decryptMessage(code, 'request', changed)).toStrictEqual({});
 });
 
 test("the URL's fragment holds the code, and a shortened one is rejected", () => {

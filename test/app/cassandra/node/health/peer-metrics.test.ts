@@ -51,13 +51,13 @@ test('reports message latency in milliseconds, by data center', async () => {
 
 test('reports no latency before any message has arrived', async () => {
   const error = `javax.management.InstanceNotFoundException : No MBean with pattern ${METRICS}:type=Messaging,name=*-Latency found for reading attributes`;
-  expect(await readMessageDelays(await answering({ error, status: 404 }))).toEqual({});
+  expect(await readMessageDelays(await answering({ error, status: 404 }))).toStrictEqual({});
 });
 
 test('converts counters to increases, including after a Cassandra restart', () => {
   const growth = createDeltaTracker();
-  expect(growth({ '10.0.0.1': 12 })).toEqual({});
+  expect(growth({ '10.0.0.1': 12 })).toStrictEqual({});
   expect(growth({ '10.0.0.1': 15, '10.0.0.2': 4 })).toEqual({ '10.0.0.1': 3, '10.0.0.2': 4 });
-  expect(growth({ '10.0.0.1': 15, '10.0.0.2': 4 })).toEqual({});
+  expect(growth({ '10.0.0.1': 15, '10.0.0.2': 4 })).toStrictEqual({});
   expect(growth({ '10.0.0.1': 2 })).toEqual({ '10.0.0.1': 2 });
 });

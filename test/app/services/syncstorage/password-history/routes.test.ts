@@ -29,7 +29,7 @@ test.each(HISTORY_REQUESTS)("a device's token cannot %s the history", async (met
 test("a device's token finds no version in a collection", async () => {
   await ana.device('DELETE', PASSWORDS);
   expect((await ana.device('GET', `${PASSWORDS}?full=1`)).json).toEqual([]);
-  expect((await ana.device('GET', '/info/collections')).json).toEqual({});
+  expect((await ana.device('GET', '/info/collections')).json).toStrictEqual({});
 });
 
 test("the page's token can read the passwords and their keys, and upload passwords", async () => {
