@@ -143,10 +143,11 @@ describe.each(releasesWith('backup.tar.gz'))('the backup of %s', (release) => {
         expect(await client.devices(sessionToken)).toEqual([]);
         const access = { ...(await findAccess(client, sessionToken)), kB: account.kB ?? '' };
         const assignment = await findAssignment(running, access);
-        const records = await findRecords(running, access);
+        // A fixture does not list the records of a user whose first sync is unfinished.
+        const records = expected.records && (await findRecords(running, access));
         // A restore gives the keys a new timestamp, so that devices fetch them again.
         const crypto = expected.records?.['crypto']?.map((record) => ({ ...record, modified: expect.any(Number) }));
-        const restored = { ...expected, records: { ...expected.records, crypto } };
+        const restored = { ...expected, records: expected.records && { ...expected.records, crypto } };
         expect({ ...account, rotated: access.rotated, ...assignment, records }).toEqual(restored);
       }
       if (hasSecurity(release)) await expectSecurity(running, securityOf(release));
