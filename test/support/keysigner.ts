@@ -53,37 +53,28 @@ export function limitOf(burst: number) {
   return createRateLimit({ burst, perMinute: burst, keysMax: 10, now: () => NOW });
 }
 
-/**
- * Sends a Hawk-signed request as a webhead does.
- * @param changes `sent` replaces the body after signing.
- */
+/** Sends a Hawk-signed request as a webhead does. */
 export async function callKeysigner(
   app: FastifyInstance,
   body: string | object,
-  changes: {
-    method?: 'GET' | 'POST';
-    url?: string;
-    secret?: typeof SECRET;
-    sent?: string;
-    requestId?: string;
-  } = {},
+  changes: { method?: 'GET' | 'POST'; url?: string; requestId?: string } = {},
 ) {
-  const { method = 'POST', url = '/v1/certificates', secret = SECRET } = changes;
+  const { method = 'POST', url = '/v1/certificates' } = changes;
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   const ts = NOW / 1000;
   const nonce = 'n';
   const hash = method === 'GET' ? hawkPayloadHash('', '') : hawkPayloadHash('application/json', text);
   const artifacts = { ts, nonce, method, resource: url, host: 'keysigner.internal', port: 8080, hash };
-  const mac = hawkMac(Buffer.from(secret.key, 'hex'), artifacts);
+  const mac = hawkMac(Buffer.from(SECRET.key, 'hex'), artifacts);
   const response = await app.inject({
     method,
     url,
     headers: {
-      authorization: writeHawkHeader({ id: secret.id, ts, nonce, hash, mac }),
+      authorization: writeHawkHeader({ id: SECRET.id, ts, nonce, hash, mac }),
       ...(method === 'GET' ? {} : { 'content-type': 'application/json' }),
       ...(changes.requestId === undefined ? {} : { 'x-request-id': changes.requestId }),
     },
-    ...(method === 'GET' ? {} : { payload: changes.sent ?? text }),
+    ...(method === 'GET' ? {} : { payload: text }),
   });
   return { status: response.statusCode, body: response.json(), headers: response.headers };
 }

@@ -1,7 +1,7 @@
 /** Verifies the Hawk signature and payload hash of service-to-service calls. */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { type HawkHeader, parseHawkHeader } from '../hawk/header.ts';
+import { parseHawkHeader } from '../hawk/header.ts';
 import { portOf, verifyHawkMac, verifyHawkPayload } from '../hawk/mac.ts';
 import { parseJsonBody } from '../http-server.ts';
 import { adoptRequestId } from '../request-id.ts';
@@ -23,6 +23,8 @@ declare module 'fastify' {
     rawBody?: Buffer;
     /** The service that signed the call. Set only on routes that `requireSignedCalls` protects. */
     callerName: string;
+    /** The payload hash of that service's verified header. */
+    signedPayloadHash: string | undefined;
   }
   interface FastifyContextConfig {
     /** The route accepts any body of any type, and ignores it. */
@@ -58,9 +60,10 @@ export function requireSignedCalls(scope: FastifyInstance, { url, callers, now }
   const callersByKeyId = callersById(callers);
   keepRawBody(scope);
   scope.decorateRequest('callerName', '');
-  // This is the first hook that runs after the body has been read.
-  scope.addHook('preValidation', async (request) => {
-    if (request.is404 || request.routeOptions.config.isProbe === true) return;
+  scope.decorateRequest('signedPayloadHash', undefined);
+  // Check the header before the body is read, so that unauthenticated callers cannot consume memory.
+  scope.addHook('onRequest', async (request) => {
+    if (!needsSignature(request)) return;
     const header = parseHawkHeader(request.headers.authorization ?? '');
     if (header === undefined) throw new CallRefused('no Hawk signature');
     const caller = callersByKeyId.get(header.id);
@@ -70,16 +73,25 @@ export function requireSignedCalls(scope: FastifyInstance, { url, callers, now }
     }
     if (Math.abs(now() / 1000 - Number(header.ts)) > SKEW_SECONDS_MAX)
       throw new CallRefused('clock differs by more than a minute');
-    if (!payloadHashMatches(header, request)) throw new CallRefused('wrong payload hash');
-    adoptRequestId(request);
+    request.signedPayloadHash = header.hash;
     request.callerName = caller.name;
+  });
+  // This is the first hook that runs after the body has been read.
+  scope.addHook('preValidation', async (request) => {
+    if (!needsSignature(request)) return;
+    if (!payloadHashMatches(request)) throw new CallRefused('wrong payload hash');
+    adoptRequestId(request);
   });
 }
 
+function needsSignature(request: FastifyRequest): boolean {
+  return !request.is404 && request.routeOptions.config.isProbe !== true;
+}
+
 /** Whether the header's payload hash matches the raw body. */
-function payloadHashMatches({ hash }: HawkHeader, { rawBody: body = EMPTY, headers }: FastifyRequest): boolean {
+function payloadHashMatches({ signedPayloadHash, rawBody: body = EMPTY, headers }: FastifyRequest): boolean {
   const contentType = body.length === 0 ? '' : (headers['content-type'] ?? '');
-  return hash !== undefined && verifyHawkPayload(hash, { contentType, body });
+  return signedPayloadHash !== undefined && verifyHawkPayload(signedPayloadHash, { contentType, body });
 }
 
 function callersById(callers: Readonly<Record<string, PairSecrets>>): ReadonlyMap<string, Caller> {

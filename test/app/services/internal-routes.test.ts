@@ -156,6 +156,9 @@ describe.each([
     ['a signature that is 1 ms too far ahead', { ageMs: -60_001 }, 'clock differs by more than a minute'],
   ])('rejects %s on each internal route', (_what, changes, error) => expectFromEachRoute(changes, /401/, error));
 
+  test('rejects a wrong signature before it parses the body', () =>
+    expectFromEachRoute({ secret: { key: PREVIOUS_SECRET.key }, body: '{' }, /401/, 'wrong signature'));
+
   test("rejects the secrets of the other services' callers on each internal route", async () => {
     for (const { secret } of Object.values(targets))
       if (secret !== targets[name].secret) await expectFromEachRoute({ secret }, /401/, 'unknown caller');
@@ -206,14 +209,6 @@ describe('the storage service', () => {
         statuses.add((await call(target, route, changes)).statusCode);
     expect(statuses).toEqual(new Set([401, 405]));
   });
-
-  test.each<CallChanges>([
-    { headers: { authorization: '' } },
-    { secret: { id: 'other-1' } },
-    { secret: { key: PREVIOUS_SECRET.key } },
-  ])('rejects a call with %j before it parses the body', async (changes) =>
-    expect((await post('/v1/deletion', { ...changes, body: '{' })).statusCode).toBe(401),
-  );
 
   test.each([
     ['/v1/usage', 10, [200, 200]],

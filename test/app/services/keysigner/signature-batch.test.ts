@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { SigningUnavailable, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';
-import { callKeysigner, keysignerServer, limitOf, REQUEST, SECRET } from '../../../support/keysigner.ts';
+import { callKeysigner, keysignerServer, limitOf, REQUEST } from '../../../support/keysigner.ts';
 import { RFC_KEY_SET } from '../../../support/rfc7515-key.ts';
 
 const keys = signingKeysInMemory(RFC_KEY_SET);
@@ -91,15 +91,6 @@ describe('rejects a whole batch', () => {
     ['of more than eight', { requests: Array.from({ length: 9 }, () => certificate()) }],
     ['that is malformed', certificate()],
   ])('%s', async (_name, body) => expect((await callKeysigner(keysignerServer(keys), body, GROUPS)).status).toBe(400));
-
-  test('with an unknown caller or a modified body', async () => {
-    const app = keysignerServer(keys);
-    const group = { requests: [certificate(), accessToken] };
-    const secret = { ...SECRET, key: '00'.repeat(32) };
-    const sent = JSON.stringify({ requests: [certificate({ uid: OTHER_UID }), accessToken] });
-    for (const changes of [{ secret }, { sent }])
-      expect((await callKeysigner(app, group, { ...GROUPS, ...changes })).status).toBe(401);
-  });
 });
 
 test('a batch fits eight maximum-size requests', async () => {
