@@ -1,6 +1,7 @@
 /** Calls the admin API. The session is kept in the tab's storage, because other origins could send a cookie along. */
 
 import { UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+import { readFromTab, writeToTab } from '../../../services/webhead/pages/browser/tab-storage.ts';
 import type { ActionResult } from '../api.ts';
 
 const SESSION_KEY = 'admin-session';
@@ -8,29 +9,21 @@ const SESSION_KEY = 'admin-session';
 const TIMEOUT_MS = 30_000;
 
 let onSessionEnd = (): void => undefined;
-let session = withTabStorage((storage) => storage.getItem(SESSION_KEY));
-
-/** A browser that blocks cookies throws on any access. The session then lasts until the page is reloaded. */
-function withTabStorage<Result>(use: (storage: Storage) => Result): Result | null {
-  try {
-    return use(sessionStorage);
-  } catch {
-    return null;
-  }
-}
+/** Also kept in memory, because a browser that blocks cookies has no tab storage. */
+let session = readFromTab<string>(SESSION_KEY);
 
 export function hasSession(): boolean {
-  return session !== null;
+  return session !== undefined;
 }
 
 export function startSession(newSession: string): void {
   session = newSession;
-  withTabStorage((storage) => storage.setItem(SESSION_KEY, newSession));
+  writeToTab(SESSION_KEY, session);
 }
 
 export function endSession(): void {
-  session = null;
-  withTabStorage((storage) => storage.removeItem(SESSION_KEY));
+  session = undefined;
+  writeToTab(SESSION_KEY, session);
   onSessionEnd();
 }
 
@@ -40,7 +33,7 @@ export function whenSessionEnds(listener: () => void): void {
 
 /** Sends a GET request, or a POST request if there is a body. @throws UserFacingError */
 export async function call<Result>(path: string, body?: object): Promise<Result> {
-  const headers = new Headers(session === null ? {} : { authorization: `Bearer ${session}` });
+  const headers = new Headers(session === undefined ? {} : { authorization: `Bearer ${session}` });
   if (body !== undefined) headers.set('content-type', 'application/json');
   const advice = body === undefined ? '' : ' Refresh, and check whether your change was made.';
   const response = await fetch(`${document.body.dataset['api']}/${path}`, {
