@@ -32,10 +32,11 @@ export async function runFirefox(options: RunFirefoxOptions): Promise<void> {
   const folder = profileFolder ?? (await mkdtemp(join(temporaryFolder(), 'picl-idp-firefox-')));
   try {
     await mkdir(folder, { recursive: true });
+    // This comes first, so that a failure never leaves the profile with a server that it does not trust.
+    if (certificate !== undefined) await acceptCertificate(folder, certificate);
     // Firefox copies `user.js` into `prefs.js`, over the user's own choices.
     const isNew = !existsSync(join(folder, 'prefs.js'));
     await writePreferences(folder, isNew ? { ...NO_WELCOME_PAGES, ...preferences } : preferences);
-    if (certificate !== undefined) await acceptCertificate(folder, certificate);
     await runUntilExit(program, [...SEPARATE_INSTANCE_FLAGS, '--profile', folder, page]);
   } finally {
     if (profileFolder === undefined) await rm(folder, { recursive: true, force: true, maxRetries: 5 });

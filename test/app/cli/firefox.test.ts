@@ -127,13 +127,17 @@ test("an existing profile keeps its preferences and exceptions, and a second run
   );
 });
 
-test('refuses a user.js that is a symbolic link', async () => {
-  const profile = tempDir();
-  writeFileSync(join(profile, 'shared.js'), '// shared');
-  symlinkSync('shared.js', join(profile, 'user.js'));
-  await expect(openProfile(profile, 'first')).rejects.toThrow('user.js is a symbolic link');
-  expect(readFileSync(join(profile, 'user.js'), 'utf8')).toBe('// shared');
-});
+test.each(['user.js', 'cert_override.txt'])(
+  'refuses a %s that is a symbolic link, and sets no server',
+  async (file) => {
+    const profile = tempDir();
+    writeFileSync(join(profile, 'shared.js'), '// shared');
+    symlinkSync('shared.js', join(profile, file));
+    if (file !== 'user.js') writeFileSync(join(profile, 'user.js'), '// shared');
+    await expect(openProfile(profile, 'first')).rejects.toThrow(`${file} is a symbolic link`);
+    for (const name of [file, 'user.js']) expect(readFileSync(join(profile, name), 'utf8')).toBe('// shared');
+  },
+);
 
 test('reports the stderr of a failed browser and still removes the profile', async () => {
   document = SERVES_ALL();
