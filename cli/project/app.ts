@@ -36,6 +36,8 @@ export function runApp(root: string, output: string, variables: NodeJS.ProcessEn
       ...process.env,
       ...variables,
       PATH: [join(root, 'node_modules/.bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+      // The CDK sorts tags and dependencies by the rules of the user's language, which would change the snapshots.
+      LC_ALL: 'C',
       CDK_OUTDIR: resolve(output),
       CDK_CONTEXT_JSON: JSON.stringify({ ...cachedContext, ...context, ...cliContext }),
     },
