@@ -28,8 +28,8 @@ const COMMON = {
   transform: { '^.+\\.ts$': '<rootDir>/test/support/esbuild-transform.cjs' },
   moduleNameMapper: { '^(?:\\.\\./)+libs/(?:all|minimal)$': '<rootDir>/tools/rigs/browserid-crypto-libs.cjs' },
   testSequencer: '<rootDir>/test/support/longest-first.ts',
-  globalSetup: '<rootDir>/test/support/cassandra/begin-run.cjs',
-  globalTeardown: '<rootDir>/test/support/cassandra/end-run.cjs',
+  globalSetup: '<rootDir>/test/support/global-setup.cjs',
+  globalTeardown: '<rootDir>/test/support/global-teardown.cjs',
   reporters: ['default', '<rootDir>/test/support/closing-line-reporter.ts'],
   testTimeout: 120_000,
   // Jest's 500 ms is too short for a worker with a large heap on a loaded host. A leaked handle is still reported.

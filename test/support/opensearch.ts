@@ -12,7 +12,7 @@ export const OPENSEARCH_START_TIMEOUT_MS = 900_000;
 /** Returns the server's URL. Indices are shared, so each test file must use a unique host name in its log lines. */
 export async function useOpenSearch(): Promise<string> {
   const run = process.env['PICL_IDP_TEST_RUN'] ?? '';
-  // `cassandra/end-run.cjs` stops the server.
+  // `global-teardown.cjs` stops the server.
   const folder = join(tmpdir(), `picl-idp-search-${run}-shared`);
   if (isFirst(folder)) {
     const keeper = ['--disable-warning=ExperimentalWarning', 'tools/opensearch/keeper.ts', folder, run];

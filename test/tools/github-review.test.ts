@@ -8,7 +8,7 @@ import { git } from '../../cli/project/git.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
 const NO_COMMIT = '0'.repeat(40);
-const IDENTITY = ['-c', 'user.name=test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false'];
+const IDENTITY = ['-c', 'user.name=test', '-c', 'user.email=test@example.org'];
 
 let folder: string;
 beforeEach(() => {

@@ -6,8 +6,8 @@ import { afterAll, describe, expect, test } from '@jest/globals';
 import { parseAddedLines } from '../../../cli/guard/accepted.ts';
 import { findBase, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../../../cli/guard/base.ts';
 import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
+import { commit, git } from '../../support/repository.ts';
 import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
-import { commit, git } from './support/repository.ts';
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());

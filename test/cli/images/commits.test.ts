@@ -15,7 +15,7 @@ const root = tempDir();
 let first: string;
 
 const git = (...parameters: readonly string[]) => {
-  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org', '-c', 'commit.gpgsign=false'];
+  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org'];
   return execFileSync('git', [...identity, ...parameters], { cwd: root, encoding: 'utf8' }).trim();
 };
 const write = (file: string, text: string) => {

@@ -3,8 +3,8 @@
 
 const { realpathSync } = require('node:fs');
 const { tmpdir } = require('node:os');
-const { setEnvironment, testEnvironment } = require('../../../tools/test-environment.ts');
-const { transformAll } = require('../esbuild-transform.cjs');
+const { setEnvironment, testEnvironment } = require('../../tools/test-environment.ts');
+const { transformAll } = require('./esbuild-transform.cjs');
 
 module.exports = async () => {
   setEnvironment(testEnvironment(process.env));

@@ -1,4 +1,4 @@
-/** Builds the Git history that the guard reads. */
+/** Builds a Git history in a temporary folder. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
