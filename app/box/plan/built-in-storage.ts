@@ -61,7 +61,7 @@ function developmentPort(config: BoxConfig, history: StorageHistory): RequestedP
   const lastUsedPort = addresses.flatMap((address) => loopbackPort(address) ?? []).at(-1);
   const usedDefaultNode = nodeSecrets.kind === 'listed' && DEFAULT_STORAGE_NODE in nodeSecrets.nodes;
   if (lastUsedPort === undefined && usesRandomPorts && !usedDefaultNode) return 0;
-  // A secret for another port proves nothing, because an interrupted first start leaves one.
+  // Secrets of other nodes do not count, because an interrupted first start leaves one for the free port that it took.
   const hadNode = hasRecords || usedDefaultNode || usersByNode.size > 0 || nodeSecrets.kind !== 'listed';
   if (!hadNode) return { preferred: DEFAULT_STORAGE_PORT };
   const port = lastUsedPort ?? DEFAULT_STORAGE_PORT;
