@@ -15,6 +15,7 @@ mkdir -p "$project" "$home/.aws" "$home/locales"
 closed_port=http://127.0.0.1:1
 printf '[%s]\ncredential_process = false\n' default 'profile work' >"$home/.aws/config"
 printf '[commit]\ngpgSign = true\n[gpg]\nprogram = false\n[color]\nui = always\n' >"$home/.gitconfig"
+printf '{ "profile": "work", "tags": [{ "Key": "team", "Value": "web" }] }\n' >"$home/.cdk.json"
 localedef --inputfile de_DE --charmap UTF-8 "$home/locales/de_DE.UTF-8"
 settings=(
   CI=true FORCE_COLOR=1 TZ=Pacific/Auckland LANG=de_DE.UTF-8 "LOCPATH=$home/locales"
