@@ -7,6 +7,7 @@ import { beforeEach, expect, test } from '@jest/globals';
 import { readHistory, writeHistory } from '../../../../app/box/backups/history.ts';
 import { isSameStore, readLastUid, revokeAllCredentials } from '../../../../app/cli/backup/accounts.ts';
 import { readColumn } from '../../../../app/cli/backup/inspecting.ts';
+import { readOffSwitches } from '../../../../app/cli/backup/password-history.ts';
 import { takeSnapshot } from '../../../../app/cli/backup/snapshot.ts';
 import { MIGRATIONS } from '../../../../app/services/syncstorage/store/database.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
@@ -116,6 +117,13 @@ test.each([
   expect(readColumn(at('records.sqlite'), 'SELECT owner FROM passwordHistoryAccounts WHERE NOT isEnabled')).toEqual(
     owners,
   );
+});
+
+test('the off switches are read from the file alone if it cannot be copied with its log', async () => {
+  changeRecords("INSERT INTO passwordHistoryAccounts VALUES ('ana', 0, 0), ('ben', 1, 0)");
+  writeFileSync(at('records.sqlite-wal'), 'a log');
+  const unusableScratch = join(at('records.sqlite'), 'copy');
+  expect(await readOffSwitches(at('records.sqlite'), unusableScratch)).toEqual(['ana']);
 });
 
 test('--set-aside does not overwrite an earlier copy', async () => {

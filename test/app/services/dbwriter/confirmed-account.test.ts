@@ -153,6 +153,17 @@ test('an unconfirmed wrong password is counted but reported as unavailable', asy
   }
 });
 
+test('an account is not deleted while its row cannot be confirmed', async () => {
+  const account = await signUp('first');
+  const password = await stretched('first', account.authSalt);
+  const destroy = () => fixture.writer.destroyAccount({ uid: account.uid, email: EMAIL, password, request: CONTEXT });
+  unreachable = true;
+  await expect(destroy()).rejects.toThrow(StoreUnavailable);
+  expect(await stored()).toEqual(account);
+  unreachable = false;
+  expect((await destroy()).outcome).toBe('destroyed');
+});
+
 test('sets a password with a current token while the local row is stale', async () => {
   const first = await signUp('first');
   fixture.clock.now += 1000;
