@@ -36,7 +36,7 @@ async function startServices() {
     const log = logOf(service);
     const app = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
     app.addHook('onResponse', (request, _reply, done) => {
-      log.info({ uid: (request.body as { uid: string }).uid }, 'answered');
+      log.info({ uid: (request.body as { uid: string } | undefined)?.uid }, 'answered');
       done();
     });
     return { app, log };
