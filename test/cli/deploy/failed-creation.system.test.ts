@@ -146,7 +146,9 @@ test('the names of a recreated log group and of a secret scheduled for deletion 
     { Type: 'AWS::SecretsManager::Secret', id: 'empty', events },
   );
   expect((await logs.describeLogGroups({})).logGroups).toEqual([]);
-  await expect(secrets.describeSecret({ SecretId: 'empty' })).rejects.toThrow();
+  await expect(secrets.describeSecret({ SecretId: 'empty' })).rejects.toMatchObject({
+    name: 'ResourceNotFoundException',
+  });
 });
 
 test('a load balancer loses its deletion protection', async () => {

@@ -120,7 +120,7 @@ test('an import cancels a scheduled deletion, and replicates the secret again', 
   await deleteSecrets(['sealing-keyring'], { isPermanent: false });
   expect(await doctor()).toBe('fault: these secrets have no value: sealing-keyring');
   await runImport({ dryRun: true });
-  await expect(read('sealing-keyring')).rejects.toThrow();
+  await expect(read('sealing-keyring')).rejects.toMatchObject({ name: 'InvalidRequestException' });
   expect(await runImport()).toMatchObject({ 'sealing-keyring': 'unchanged' });
   expect(await read('sealing-keyring', west)).toEqual(original['sealing-keyring']);
 });

@@ -14,6 +14,7 @@ import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
 import { seed } from '../../../app/loadtest/store/seed.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import { mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
@@ -217,7 +218,7 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
   const interrupted = await account.piclIdp(`${command} --yes`);
   expect(interrupted.stderr).toContain('1644');
   expect(interrupted.stdout).toMatch(/^Expected pause: .* tunnel .*\nPausing writes/m);
-  await expect(addAccount(store, 4)).rejects.toThrow();
+  await expect(addAccount(store, 4)).rejects.toThrow(StoreUnavailable);
   expect(await fail('cluster init mysqltest')).toContain('picl-idp cluster restore');
   expect(await doctorProblems()).toHaveLength(2);
   await sqlIn(EAST, 'drop trigger failure');
@@ -257,7 +258,7 @@ test("store move pauses an environment's MySQL, and reopens it on --undo", async
   const { stdout, stderr } = await account.piclIdp(`${command} --no-open`);
   expect(stdout).toContain('The copy is verified');
   expect(stderr).toMatch(/Expected pause: .* through a Session Manager tunnel.*pausing writes/s);
-  await expect(addAccount(store, 5)).rejects.toThrow();
+  await expect(addAccount(store, 5)).rejects.toThrow(StoreUnavailable);
   expect(await fail(`cluster restore mysqltest --to ${new Date().toISOString()}`)).toContain('cannot be restored');
   await succeed(`${command} --undo`);
   await addAccount(store, 5);

@@ -14,6 +14,7 @@ import { systemClock } from '../../../app/platform/waiting.ts';
 import { listPendingMigrations } from '../../../app/storage/cassandra/migrate.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
 import { isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { openStore } from '../../../app/storage/open.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
@@ -126,7 +127,7 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
 
   await move(cassandra, sqlite);
   expect(await asDbwriter(sqlite, observe)).toEqual(unlocked);
-  await eventually(() => expect(dbwriter.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(), WAIT);
+  await eventually(() => expect(dbwriter.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(StoreUnavailable), WAIT);
   await expect(checkSchema(session)).rejects.toThrow(`the accounts were moved to ${sqlite.file}`);
 }, 1_800_000);
 

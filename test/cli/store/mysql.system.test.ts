@@ -3,6 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { undoMove } from '../../../app/cli/store/move.ts';
 import { openMysqlStore as openForMove } from '../../../app/cli/store/sql/mysql.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { connectMysql } from '../../../app/storage/mysql/connect.ts';
 import { migrateMysql } from '../../../app/storage/mysql/migrate.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
@@ -37,12 +38,12 @@ test(
         if ('kind' in progress && progress.kind === 'sessions') throw new Error('crash');
       };
       await expect(move(source, mysqlStore(), { onProgress })).rejects.toThrow('crash');
-      await expect(connected.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow();
-      await expect(findUser(connected, 'rekeyed')).rejects.toThrow();
+      await expect(connected.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(StoreUnavailable);
+      await expect(findUser(connected, 'rekeyed')).rejects.toThrow(StoreUnavailable);
       await expect(startWebhead()).rejects.toThrow('a move from the model is unfinished');
       await move(source, mysqlStore(), { open: false });
       expect(await observe(connected)).toEqual(before);
-      await expect(addAccount(connected, 10)).rejects.toThrow();
+      await expect(addAccount(connected, 10)).rejects.toThrow(StoreUnavailable);
       await move(source, mysqlStore());
       expect(await forgottenSqlColumns(server().operator.database)).toEqual([]);
       await addAccount(connected, 10);
@@ -61,8 +62,8 @@ test.each([
       const before = await observe(connected);
       const target = sqliteStore();
       await move(mysqlStore(user), target, { open: false });
-      await expect(addAccount(connected, number)).rejects.toThrow();
-      await expect(connected.retireUser('rekeyed')).rejects.toThrow();
+      await expect(addAccount(connected, number)).rejects.toThrow(StoreUnavailable);
+      await expect(connected.retireUser('rekeyed')).rejects.toThrow(StoreUnavailable);
       await expect(migrateMysql(server().operator.database)).rejects.toThrow('is unfinished');
       expect(await observe(connected)).toEqual(before);
       await (await startWebhead()).close();
@@ -87,7 +88,7 @@ test(
     await asDbwriter(mysqlStore(), async (connected) => {
       await withBoth([mysqlStore(), other], (store) => store.raiseSequences({ uid: 2e9, messageIndex: NOW * 2000 }));
       await move(mysqlStore('operator'), other);
-      await expect(connected.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow();
+      await expect(connected.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(StoreUnavailable);
       await expect(startWebhead()).rejects.toThrow(`the accounts were moved to ${other.file}`);
       expect(await asDbwriter(other, (store) => assignUser(store, 'one', { node: NODE }))).toBe(2e9 + 1);
       await move(other, mysqlStore(), { overwrite: true });
