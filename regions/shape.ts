@@ -8,11 +8,11 @@ const instanceType = stringMatching('an instance type, for example c7g.large', /
 
 /** The instance type and the minimum and maximum instance counts of a stateless service. */
 const clusterSize = z.strictObject({
-  /** A Graviton type from `regions/aws-facts.ts`. A Sync storage instance runs one process, so one vCPU is enough. */
+  /** A Graviton type from `regions/aws-facts.ts`. A dbwriter, token server or Sync storage instance can use only one vCPU. */
   instanceType,
   /** The minimum number of instances in each region that runs the service. */
   machinesMin: integerBetween(1, 50),
-  /** The number of instances up to which the group may scale out, at 50 % CPU. */
+  /** The number of instances up to which the group may scale out, at 50 % of the vCPUs that its service can use. */
   machinesMax: integerBetween(1, 100),
 });
 

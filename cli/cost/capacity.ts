@@ -1,5 +1,6 @@
 /** Estimates how many instances a load needs, and whether an environment's maximum size can serve it. */
 
+import { usableVcpus } from '../../lib/machine/machine-role.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import type { InstanceGroup } from '../topology/instance-groups.ts';
 import { BOX_STORAGE_THREAD_MS, BOX_VOLUME_USE_MAX, CPU_MS, SYNC_CPU_MS, TARGET_UTILIZATION } from './assumptions.ts';
@@ -12,7 +13,6 @@ export interface Loads {
   readonly sync: Load;
 }
 
-const ONE_THREAD_ROLES = ['syncstorage', 'tokenserver', 'dbwriter'];
 const GB_PER_GIB = 2 ** 30 / 1e9;
 const MS_PER_MONTH = 1000 * SECONDS_PER_MONTH;
 
@@ -44,8 +44,7 @@ function busyVcpus(role: string, loads: Loads): number {
  */
 export function demand({ role, instanceType }: Pick<InstanceGroup, 'role' | 'instanceType'>, loads: Loads) {
   const vcpus = INSTANCE_TYPES[instanceType]?.vcpus;
-  const usableVcpus = vcpus && (ONE_THREAD_ROLES.includes(role) ? 1 : vcpus);
-  const average = usableVcpus ? busyVcpus(role, loads) / TARGET_UTILIZATION / usableVcpus : 0;
+  const average = vcpus ? busyVcpus(role, loads) / TARGET_UTILIZATION / usableVcpus(role, vcpus) : 0;
   const { peakToAverage } = (role === 'syncstorage' ? loads.sync : loads.accounts).mix;
   return { average, peak: average * peakToAverage, peakToAverage };
 }

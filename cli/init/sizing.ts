@@ -20,8 +20,7 @@ const BOX_VOLUME_GIB_MIN = 10;
 const INSTANCES = { min: 3, smallestMax: 6, max: 100 };
 const SMALL_CLUSTER_USERS_MAX = 100_000;
 
-// Both survive a zone outage. Burstable instances have unlimited credits, so they are never throttled. Their
-// services use one of two vCPUs and so scale out late, but three instances have far more capacity than these users need.
+// Both survive a zone outage. Burstable instances have unlimited credits, so they are never throttled.
 const SMALL = {
   webhead: 'c7g.medium',
   service: 't4g.small',
@@ -86,7 +85,7 @@ export function sizeClusters(audience: Audience): ClusterSizes {
     },
     ring,
     search: load.users > ACCOUNTS_MAX / 2 ? { ...search, volumeGiB: 2 * search.volumeGiB } : search,
-    // Storage uses one vCPU, so on a type with two it would never reach the 50 % at which the group scales out.
+    // Storage uses one vCPU, so a larger type would add no capacity.
     storage: sizeOf('syncstorage', 'c7g.medium'),
     syncDatabase: cheapestSyncDatabase(load),
   };

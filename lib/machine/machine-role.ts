@@ -17,6 +17,14 @@ export type MachineRole =
   | 'mail-sink'
   | 'box';
 
+/** These services run one process, which does most of its work on one thread. */
+const SINGLE_THREADED_ROLES: readonly string[] = ['dbwriter', 'tokenserver', 'syncstorage'] satisfies MachineRole[];
+
+/** The number of an instance's vCPUs that a role's service can keep busy. */
+export function usableVcpus(role: string, vcpus: number): number {
+  return SINGLE_THREADED_ROLES.includes(role) ? 1 : vcpus;
+}
+
 /** The systemd unit that runs a role's service. */
 export function unitOf(role: MachineRole): string {
   return `picl-idp-${role}.service`;

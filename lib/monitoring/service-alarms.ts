@@ -27,7 +27,7 @@ const DISPLAY_NAMES: Readonly<Record<string, string>> = {
   tokenserver: 'Token server',
   syncstorage: 'Sync storage server',
 };
-/** Above this CPU utilization, the remaining zones could not absorb a zone outage. */
+/** Above this utilization of the vCPUs that a service can use, the remaining zones could not absorb a zone outage. */
 const CPU_PERCENT_MAX = 65;
 const CERTIFICATE_DAYS_MIN = 21;
 
@@ -190,7 +190,7 @@ function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Cl
     which: role,
     metric: { namespace: 'AWS/EC2', name: 'CPUUtilization', statistic: 'Average', dimensions },
     when: 'above',
-    threshold: CPU_PERCENT_MAX,
+    threshold: CPU_PERCENT_MAX * cluster.usableCpuShare,
     periods: 10,
   });
 }

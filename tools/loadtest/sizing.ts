@@ -12,6 +12,7 @@ import { explain } from '../../app/platform/explain.ts';
 import { TARGET_UTILIZATION } from '../../cli/cost/assumptions.ts';
 import { priceEnvironment, withoutSync } from '../../cli/cost/price-environment.ts';
 import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
+import { usableVcpus } from '../../lib/machine/machine-role.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { servingStore, twoRegionsOf } from '../../regions/derived.ts';
@@ -39,10 +40,8 @@ export function cpuByRole(samples: readonly BusyCores[], scale: number | undefin
     const size = clusters[role];
     if (size === undefined || scale === undefined) return { role, cores, needed: null };
     const { instanceType, machinesMin: configuredMin, machinesMax: configuredMax } = size;
-    const instances = Math.max(
-      1,
-      Math.ceil(cores / scale / TARGET_UTILIZATION / instanceTypeFacts(instanceType).vcpus),
-    );
+    const vcpus = usableVcpus(role, instanceTypeFacts(instanceType).vcpus);
+    const instances = Math.max(1, Math.ceil(cores / scale / TARGET_UTILIZATION / vcpus));
     return { role, cores, needed: { cores: cores / scale, instanceType, instances, configuredMin, configuredMax } };
   });
 }

@@ -2,11 +2,13 @@
 
 import { describe, expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
+import { Annotations, Match } from 'aws-cdk-lib/assertions';
 import { extractScript } from '../../../cli/topology/user-data.ts';
 import { Cluster, type ClusterPlan } from '../../../lib/cluster/cluster.ts';
 import { allowed } from '../../../lib/machine/policy.ts';
 import { RegionNetwork } from '../../../lib/network/region-network.ts';
 import { SecurityGroup } from '../../../lib/network/security-group.ts';
+import { dbwriterPlan } from '../../../lib/services/dbwriter.ts';
 import { keysignerPlan } from '../../../lib/services/keysigner.ts';
 import { webheadPlan } from '../../../lib/services/webhead.ts';
 import { IMAGE, onlyIn, PROD, regionOf, resourcesIn, stackIn } from '../../support/construct-stack.ts';
@@ -14,6 +16,7 @@ import { IMAGE, onlyIn, PROD, regionOf, resourcesIn, stackIn } from '../../suppo
 const REGION = regionOf(PROD, 0);
 const WEBHEAD = webheadPlan(PROD, REGION);
 const KEYSIGNER = keysignerPlan(PROD, REGION);
+const DBWRITER = dbwriterPlan(PROD, REGION);
 const SIZE = { instanceType: 'c7g.large', machinesMin: 3, machinesMax: 9 };
 
 function stackWith(plan: ClusterPlan, size = SIZE): Stack {
@@ -92,6 +95,19 @@ describe('load', () => {
         TargetValue: 50,
       },
     }));
+
+  test.each([
+    ['dbwriter', 'c7g.medium', 50, false],
+    ['dbwriter', 't4g.small', 25, false],
+    ['dbwriter', 'c7g.xlarge', 12.5, true],
+    ['webhead', 'c7g.xlarge', 50, false],
+  ] as const)('scales a %s on %s at %d percent; warns of idle vCPUs: %s', (role, instanceType, target, warns) => {
+    const stack = stackWith(role === 'webhead' ? WEBHEAD : DBWRITER, { ...SIZE, instanceType });
+    const policy = onlyIn(stack, 'AWS::AutoScaling::ScalingPolicy').Properties;
+    expect(policy.TargetTrackingConfiguration.TargetValue).toBe(target);
+    const warning = Match.stringLikeRegexp(`^${role} .* one thread, but ${instanceType} has`);
+    expect(Annotations.fromStack(stack).findWarning('*', warning)).toHaveLength(warns ? 1 : 0);
+  });
 
   test('does not scale keysigners', () =>
     expect(resourcesIn(keysigners, 'AWS::AutoScaling::ScalingPolicy')).toEqual([]));

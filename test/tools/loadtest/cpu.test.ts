@@ -37,3 +37,8 @@ test("the instances needed follow from the scale and prod's instance type, unles
   expect(cpuByRole(busy, 0.1)[0]?.needed).toMatchObject({ cores: 10, instanceType: 'c7g.large', instances: 10 });
   expect(cpuByRole(busy, 0.001)[0]?.needed).toBeNull();
 });
+
+test('a single-threaded service counts one vCPU per instance', () => {
+  const [tokenserver] = cpuByRole([{ role: 'tokenserver', cores: 1 }], 0.5);
+  expect(tokenserver?.needed).toMatchObject({ cores: 2, instanceType: 'c7g.large', instances: 4 });
+});
