@@ -30,6 +30,8 @@ defaults:
 
 jobs:
   select:
+    # Without the opt-in, the weekly run shows as skipped instead of passing with no test.
+    if: github.event_name != 'schedule' || github.event.repository.visibility == 'public' || vars.LONG_TESTS != ''
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
@@ -46,15 +48,31 @@ jobs:
           ARGUMENTS: ${{ inputs.arguments || 'full' }}
           SIZE: ${{ inputs.size || 'all' }}
           LARGE_RUNNER: ${{ vars.LARGE_RUNNER }}
+          LONG_TESTS: ${{ vars.LONG_TESTS }}
+          VISIBILITY: ${{ github.event.repository.visibility }}
         shell: node {0}
         run: |
           const { spawnSync } = require('node:child_process');
           const { appendFileSync } = require('node:fs');
-          const { ARGUMENTS, SIZE, LARGE_RUNNER, GITHUB_OUTPUT } = process.env;
-          const args = ['--json', ...ARGUMENTS.split(' ').filter(Boolean)];
-          const { status, stdout } = spawnSync('.ci/run', args, { stdio: ['ignore', 'pipe', 'inherit'] });
-          if (status !== 0) process.exit(status ?? 1);
-          const selected = JSON.parse(stdout);
+          const { ARGUMENTS, SIZE, LARGE_RUNNER, LONG_TESTS, VISIBILITY, GITHUB_EVENT_NAME, GITHUB_OUTPUT } = process.env;
+          if (!['', 'true', 'false'].includes(LONG_TESTS)) {
+            console.log(`::error::LONG_TESTS: got ${JSON.stringify(LONG_TESTS)}, allowed: true or false`);
+            process.exit(1);
+          }
+          const jobsFor = (args) => {
+            const { status, stdout } = spawnSync('.ci/run', ['--json', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+            if (status !== 0) process.exit(status ?? 1);
+            return JSON.parse(stdout);
+          };
+          let selected = jobsFor(ARGUMENTS.split(' ').filter(Boolean));
+          // The schedule and Dependabot could use up the minutes of a private repository's owner. A tag or a manual run is deliberate.
+          if (['schedule', 'pull_request'].includes(GITHUB_EVENT_NAME) && VISIBILITY !== 'public' && LONG_TESTS !== 'true') {
+            const defaults = jobsFor(['default']).map((job) => job.part);
+            const long = selected.map((job) => job.part).filter((part) => !defaults.includes(part));
+            if (long.length > 0)
+              console.log(`::warning::In a private repository, these parts run only if the variable LONG_TESTS is true: ${long.join(' ')}`);
+            selected = selected.filter((job) => defaults.includes(job.part));
+          }
           const large = selected.filter((job) => job.isLarge).map((job) => job.part);
           if (large.length > 0 && !LARGE_RUNNER)
             console.log(`::warning::These parts need 12 GiB of memory, and run only if the variable LARGE_RUNNER names a runner: ${large.join(' ')}`);

@@ -19,10 +19,11 @@ function jobsOf(workflow: string): Record<string, string> {
 }
 
 /** Runs the step of `parts.yml` that computes the job matrix. */
-function select(args: string, { SIZE = 'all', LARGE_RUNNER = 'large' } = {}) {
+function select(args: string, variables: Readonly<Record<string, string>> = {}) {
   const script = scriptOf(readFileSync('.github/workflows/parts.yml', 'utf8'), 'Select the parts');
   const GITHUB_OUTPUT = join(tempDir(), 'output');
-  const env = { PATH: process.env['PATH'], ARGUMENTS: args, SIZE, LARGE_RUNNER, GITHUB_OUTPUT };
+  const defaults = { SIZE: 'all', LARGE_RUNNER: 'large', LONG_TESTS: '', GITHUB_EVENT_NAME: 'workflow_dispatch' };
+  const env = { PATH: process.env['PATH'], ARGUMENTS: args, GITHUB_OUTPUT, ...defaults, ...variables };
   const { status, stdout } = spawnSync(process.execPath, ['--eval', script], { env, encoding: 'utf8' });
   if (status !== 0) return { status };
   return { status, stdout, jobs: JSON.parse(readFileSync(env.GITHUB_OUTPUT, 'utf8').replace(/^jobs=/, '')) };
@@ -46,6 +47,26 @@ test.each([
   const { jobs, stdout } = select('check drills', { SIZE, LARGE_RUNNER });
   expect(jobs).toMatchObject(parts.map((part) => ({ part })));
   expect(/^::warning::.*: drills$/m.test(stdout ?? '')).toBe(warns);
+});
+
+test.each([
+  ['pull_request', 'private', '', ['check']],
+  ['pull_request', 'internal', 'false', ['check']],
+  ['pull_request', 'private', 'true', ['check', 'damage', 'drills']],
+  ['pull_request', 'public', '', ['check', 'damage', 'drills']],
+  ['push', 'private', '', ['check', 'damage', 'drills']],
+  ['workflow_dispatch', 'private', '', ['check', 'damage', 'drills']],
+])('%s in a %s repository with LONG_TESTS=%s selects %j', (GITHUB_EVENT_NAME, VISIBILITY, LONG_TESTS, parts) => {
+  const { jobs, stdout } = select('check damage drills', { GITHUB_EVENT_NAME, VISIBILITY, LONG_TESTS });
+  expect(jobs).toMatchObject(parts.map((part) => ({ part })));
+  expect(/^::warning::.*LONG_TESTS.*: damage drills$/m.test(stdout ?? '')).toBe(parts.length === 1);
+});
+
+test("a private repository's weekly run needs the opt-in", () => {
+  const weekly = { GITHUB_EVENT_NAME: 'schedule', VISIBILITY: 'private' };
+  expect(select('full', { ...weekly, LONG_TESTS: 'false' }).jobs).toEqual([]);
+  expect(select('full', { ...weekly, LONG_TESTS: 'true' }).jobs).toHaveLength(FULL_PARTS.length);
+  expect(select('full', { ...weekly, LONG_TESTS: 'yes' })).toEqual({ status: 1 });
 });
 
 test('the required check waits for no part that starts a rehearsal', () => {
