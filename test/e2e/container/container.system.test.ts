@@ -20,6 +20,7 @@ jest.setTimeout(1_800_000);
 test('on Engine 20.10, the Compose commands start a server on which an invited user stores a record', async () => {
   await using host = await startDockerHost(20);
   expect(await host.run("docker version --format '{{.Server.Version}}'")).toMatch(/^20\.10\./);
+  expect(await host.run("docker info --format '{{.Driver}}'")).toBe('overlay2');
   await buildBaseImages(host, ['.']);
   await publish(host, currentSources());
 

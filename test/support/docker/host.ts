@@ -4,7 +4,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, realpathSync } from 'node:fs';
+import { cpSync, readFileSync, realpathSync, statfsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Preferences } from '../../../app/platform/firefox-preferences.ts';
@@ -21,6 +21,7 @@ export const DOMAIN = 'sync.home.arpa';
 const ADDRESS = '192.0.2.1';
 const ENVIRONMENT = { HOME: '/root', PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
 const COMMAND_TIMEOUT_MS = 900_000;
+const OVERLAYFS_MAGIC = 0x794c7630;
 
 export interface DockerHost extends AsyncDisposable {
   /** Where the test sees the host's /root. */
@@ -34,8 +35,12 @@ export interface DockerHost extends AsyncDisposable {
 }
 
 export async function startDockerHost(engineVersion: 20 | 26): Promise<DockerHost> {
-  await promisify(execFile)('tools/unpack-docker.sh', { env: installEnvironment() });
   const folder = tempDir();
+  if (statfsSync(folder).type === OVERLAYFS_MAGIC)
+    throw new Error(
+      `${folder} is on overlayfs, where Docker cannot use overlay2. Set TMPDIR to a folder on ext4 or XFS, or start this container with --volume /tmp.`,
+    );
+  await promisify(execFile)('tools/unpack-docker.sh', { env: installEnvironment() });
   const home = join(folder, 'root');
   installPrograms(folder, engineVersion);
   const names = { [DOMAIN]: ADDRESS };

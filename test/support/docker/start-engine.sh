@@ -36,7 +36,8 @@ else
   mount -t cgroup2 cgroup2 /sys/fs/cgroup
 fi
 
-dockerd --data-root "$folder/docker" --cgroup-parent "/$cgroup" --exec-opt native.cgroupdriver=cgroupfs &
+# Left to choose, the engine would silently fall back to vfs, which copies every layer in full.
+dockerd --storage-driver overlay2 --data-root "$folder/docker" --cgroup-parent "/$cgroup" --exec-opt native.cgroupdriver=cgroupfs &
 engine=$!
 # Stdin closes if the test's process dies.
 exec 3<&0

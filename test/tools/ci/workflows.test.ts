@@ -76,6 +76,9 @@ test('the required check waits for no part that starts a rehearsal', () => {
   expect(jobsOf('ci.yml')['test']).toContain('size: standard\n');
 });
 
+test("the jobs keep /tmp on a volume, where Docker's tests can use overlay2", () =>
+  expect(jobsOf('parts.yml')['test']).toMatch(/^ +options: .*--volume \/tmp\b/m));
+
 test('a manual run of only large parts fails without a large runner', () => {
   expect(select('drills vm-box', { LARGE_RUNNER: '' })).toEqual({ status: 1 });
 });
