@@ -58,6 +58,31 @@ jobs:
             exit 1
           fi
 
+          # Prints one line for each difference in the CLI's output. List indexes become *, because the order of a list may vary.
+          list_differences() {
+            awk -v stack="$1" 'function flush() { $0 = line; if (NF) { $1 = $1; print stack, $0 } line = "" }
+              /^(Modified|Deleted) Resources$/ { isListing = 1; next }
+              /^[0-9]+ resources? ha(s|ve) drifted/ { isListing = 0 }
+              !isListing { next }
+              # A resource. A modified one keeps this line only if no property follows.
+              /^\[[~-]\] [^ ]+::/ { id = $NF; state = $1 == "[-]" ? "DELETED" : "MODIFIED"; flush(); line = id " " state; next }
+              # The path of a property.
+              /^ [^ ]+ \[.\] \// {
+                sub(/^ [^ ]+ \[.\] /, ""); gsub(/\/[0-9]+/, "/*"); path = $0
+                if (line != id " MODIFIED") flush()
+                line = id " " path; next
+              }
+              # Its expected and actual value, which may have several lines.
+              { sub(/^     [^ ]+ \[/, "["); line = line " " $0 }
+              END { flush() }' "$2"
+          }
+          list=regions/accepted-drift.txt
+          accepted=$RUNNER_TEMP/accepted.txt
+          found=$RUNNER_TEMP/found.txt
+          touch "$accepted" "$found"
+          [ ! -e "$list" ] || awk '{ sub(/\r$/, "") } NF && $1 !~ /^#/ { $1 = $1; print }' "$list" >"$accepted"
+          without_lines_of() { grep --invert-match --line-regexp --fixed-strings --file "$1" || [ "$?" = 1 ]; }
+
           status=0
           checked=0
           log=$RUNNER_TEMP/drift.log
@@ -72,6 +97,13 @@ jobs:
             result=passed
             # Only -v names the unchecked resources, and only -vv tells which of them could not be read.
             npx cdk drift "$stack" --fail -vv --app cdk.out --no-color --no-notices >"$log" 2>&1 || result=failed
+            differences=$(list_differences "$stack" "$log" | tee --append "$found")
+            unaccepted=$(without_lines_of "$accepted" <<<"$differences")
+            # The count shows that the command finished, and that its output was understood.
+            count=$(cut --delimiter ' ' --fields 2 <<<"$differences" | sort --unique | wc --lines)
+            if [ -n "$differences" ] && [ -z "$unaccepted" ] && grep --quiet --word-regexp "resources with drift: $count" "$log"; then
+              result='passed with accepted differences'
+            fi
             # `--fail` ignores a denied or throttled read, so the CLI can pass although nothing was read.
             if grep --quiet --extended-regexp 'UNKNOWN drift status|drift status is UNKNOWN' "$log"; then
               result=failed
@@ -85,6 +117,9 @@ jobs:
                 !isDebug && NF { text = text "    " $0 "\n" }
                 END { printf "%s", text }' "$log"
               echo
+              if [ -n "$unaccepted" ]; then
+                printf 'To accept a difference, add its line to %s:\n\n    %s\n\n' "$list" "${unaccepted//$'\n'/$'\n    '}"
+              fi
             } | summarize
             if [ "$result" = failed ]; then
               echo "::error::$stack has drifted, or could not be read completely. The summary has the details."
@@ -95,4 +130,5 @@ jobs:
             echo "::error::DEPLOY_ENVIRONMENT: got $TARGET, which has only secrets stacks, so nothing was checked"
             exit 1
           fi
+          without_lines_of "$found" <"$accepted" | sed "s|^|::warning::$list: no difference matches |"
           exit "$status"

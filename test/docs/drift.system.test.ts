@@ -1,7 +1,7 @@
 /** Runs the script of `drift.yml`, unchanged, with the real CDK CLI. Only the responses about drift are scripted. */
 
 import { execFile } from 'node:child_process';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { App, CfnResource, Stack } from 'aws-cdk-lib';
@@ -16,12 +16,29 @@ const ACCOUNT = '333333333333';
 const TIMEOUT_MS = 240_000;
 const QUEUE = { LogicalResourceId: 'Queue', ResourceType: 'AWS::SQS::Queue' };
 const CHANGE = { PropertyPath: '/DelaySeconds', ExpectedValue: '0', ActualValue: '5' };
+const addedRule = (index: number, port: number) => ({
+  PropertyPath: `/SecurityGroupIngress/${index}`,
+  ExpectedValue: 'null',
+  ActualValue: `{"FromPort":${port},"Description":"from  webheads"}`,
+});
+const modified = (...member: object[]) => ({ StackResourceDriftStatus: 'MODIFIED', PropertyDifferences: { member } });
 /** The result for each stack's queue. Without one, the detection fails. */
 const DRIFTS: Readonly<Record<string, object>> = {
   'good-same': { StackResourceDriftStatus: 'IN_SYNC' },
   'denied-box': { StackResourceDriftStatus: 'UNKNOWN', DriftStatusReason: 'Access denied' },
   'denied-stack': { StackResourceDriftStatus: 'IN_SYNC' },
-  'bad-modified': { StackResourceDriftStatus: 'MODIFIED', PropertyDifferences: { member: [CHANGE] } },
+  'bad-modified': modified(CHANGE),
+  'known-rules': modified(addedRule(3, 9042), { ...CHANGE, ActualValue: 'two\n\nlines' }),
+  'known-deleted': { StackResourceDriftStatus: 'DELETED' },
+  'mixed-opened': modified(addedRule(0, 9042), addedRule(1, 22)),
+  'mixed-unread': modified(CHANGE),
+  'mixed-vague': modified(CHANGE),
+};
+/** The result for some stacks' second resource. */
+const OTHER_DRIFTS: Readonly<Record<string, object>> = {
+  'known-deleted': modified(CHANGE),
+  'mixed-unread': { StackResourceDriftStatus: 'UNKNOWN' },
+  'mixed-vague': modified(),
 };
 const OPERATIONS: Operations = {
   'cloudformation:DetectStackDrift': ({ parameters }) => ({ StackDriftDetectionId: String(parameters['StackName']) }),
@@ -31,9 +48,13 @@ const OPERATIONS: Operations = {
     if (stack in DRIFTS) return { DetectionStatus: 'DETECTION_COMPLETE' };
     return { DetectionStatus: 'DETECTION_FAILED', DetectionStatusReason: 'Rate exceeded' };
   },
-  'cloudformation:DescribeStackResourceDrifts': ({ parameters }) => ({
-    StackResourceDrifts: { member: [{ ...QUEUE, ...DRIFTS[String(parameters['StackName'])] }] },
-  }),
+  'cloudformation:DescribeStackResourceDrifts': ({ parameters }) => {
+    const stack = String(parameters['StackName']);
+    const member = [{ ...QUEUE, ...DRIFTS[stack] }];
+    if (stack in OTHER_DRIFTS)
+      member.push({ LogicalResourceId: 'Other', ResourceType: 'AWS::SNS::Topic', ...OTHER_DRIFTS[stack] });
+    return { StackResourceDrifts: { member } };
+  },
 };
 
 const project = tempDir();
@@ -45,6 +66,7 @@ beforeAll(async () => {
   api = await startAwsApi(moto, OPERATIONS);
   symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
   writeFileSync(join(project, 'package.json'), '{}');
+  mkdirSync(join(project, 'regions'));
   const app = new App({ outdir: join(project, 'cdk.out') });
   for (const name of [...Object.keys(DRIFTS), 'bad-failing', 'good-secrets', 'only-secrets']) {
     const stack = new Stack(app, name, { env: { account: ACCOUNT, region: 'us-east-1' } });
@@ -61,7 +83,14 @@ afterAll(async () => {
   await moto?.stop();
 });
 
-function detectDrift(TARGET: string): Promise<{ status: number; annotations: unknown; summary: string }> {
+/** @param accepted the lines of the operator's list. Without them, the project has no such file. */
+function detectDrift(
+  TARGET: string,
+  accepted?: readonly string[],
+): Promise<{ status: number; annotations: unknown; summary: string }> {
+  const list = join(project, 'regions/accepted-drift.txt');
+  if (accepted === undefined) rmSync(list, { force: true });
+  else writeFileSync(list, accepted.join('\r\n'));
   const folder = tempDir();
   const env = {
     ...sandboxEnvironment(process.env),
@@ -115,6 +144,45 @@ test(
     const { summary, ...result } = await detectDrift('denied');
     expect(result).toEqual({ status: 1, annotations: ['::error::denied-box', '::error::denied-stack'] });
     expect(summary).toMatch(/denied-box: failed.*Queue: Access denied.*denied-stack: failed.*status is UNKNOWN/s);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'accepted differences pass, and a line that matches nothing only warns',
+  async () => {
+    const { summary, ...result } = await detectDrift('known', [
+      '# The rules of other stacks',
+      'known-rules Queue /SecurityGroupIngress/* [-] null [+] {"FromPort":9042,"Description":"from webheads"}',
+      '',
+      '    known-rules Queue /DelaySeconds [-] 0 [+] two lines',
+      'known-deleted Queue DELETED',
+      'known-deleted Other /DelaySeconds [-] 0 [+] 5',
+      'known-rules Queue DELETED',
+    ]);
+    expect(result).toEqual({ status: 0, annotations: ['::warning::regions/accepted-drift.txt:'] });
+    expect(summary.match(/^## .*/gm)).toEqual([
+      '## known-deleted: passed with accepted differences',
+      '## known-rules: passed with accepted differences',
+    ]);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'an accepted difference hides no other value, resource or UNKNOWN status, and the summary has the lines to add',
+  async () => {
+    const { summary, ...result } = await detectDrift('mixed', [
+      'mixed-opened Queue /SecurityGroupIngress/* [-] null [+] {"FromPort":9042,"Description":"from webheads"}',
+      'mixed-unread Queue /DelaySeconds [-] 0 [+] 5',
+      'mixed-vague Queue /DelaySeconds [-] 0 [+] 5',
+    ]);
+    const annotations = ['::error::mixed-opened', '::error::mixed-unread', '::error::mixed-vague'];
+    expect(result).toEqual({ status: 1, annotations });
+    expect(summary.match(/(?<=^ {4})mixed-\w+ .*/gm)).toEqual([
+      'mixed-opened Queue /SecurityGroupIngress/* [-] null [+] {"FromPort":22,"Description":"from webheads"}',
+      'mixed-vague Other MODIFIED',
+    ]);
   },
   TIMEOUT_MS,
 );
