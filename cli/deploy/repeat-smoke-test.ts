@@ -1,11 +1,16 @@
 /** Runs a region's smoke test for a deploy, and repeats it while its problems may be temporary. */
 
-import { type Checks, hasFinalFailure, keepEarlierFailures, listProblems } from '../smoke-test/checks.ts';
+import { type Checks, hasFinalFailure, hasPassed, keepEarlierFailures, listProblems } from '../smoke-test/checks.ts';
 import type { Context } from './context.ts';
 
 /** The test is repeated, because one failed request must neither roll back a release nor count as an earlier outage. */
 export const SMOKE_ATTEMPTS = 3;
 export const RETRY_MS = 10_000;
+/**
+ * The pause after those attempts, once the test can sign in. Each such run takes 4 of the 100 device commands that its
+ * account gets in 15 minutes, and the test after a rollback must still have some.
+ */
+const SIGNED_IN_RETRY_MS = 60_000;
 /** How long new instances may take to boot, where CloudFormation completes their stack without waiting for them. */
 export const BOOT_TIMEOUT_MS = 10 * 60_000;
 /** The checks that load static content. If only they fail, the services are up, and waiting will not fix them. */
@@ -44,7 +49,8 @@ export async function repeatSmokeTest(
     }
 
     reporter.log(`${region}, attempt ${attempts.length}: ${firstProblem}`);
-    await services.clock.sleep(RETRY_MS);
+    const isUsingRateLimits = attempts.length >= SMOKE_ATTEMPTS && hasPassed(checks, 'sign in');
+    await services.clock.sleep(isUsingRateLimits ? SIGNED_IN_RETRY_MS : RETRY_MS);
   }
 }
 

@@ -62,6 +62,16 @@ test.each([
   expect(attempts).toBe(expected);
 });
 
+test('a box on which users can sign in is tested once a minute, to stay within the rate limits', async () => {
+  const pauses: number[] = [];
+  const checks = [...checksOf('passed passed'), { name: 'Sync uploads', verdict: 'failed' }];
+  const clock = { now: () => pauses.reduce((sum, ms) => sum + ms, 0), sleep: async (ms: number) => pauses.push(ms) };
+  const services = { runSmokeTest: async () => ({ checks }), clock };
+  const context = { ...contextWith(), environment: fixtureEnvironment('dev'), services };
+  await verifyRegion(context as unknown as Context, 'us-east-1');
+  expect(pauses).toEqual([10_000, 10_000, ...Array(10).fill(60_000)]);
+});
+
 test('a rejected password is not tried again', async () => {
   const context = contextWith();
   const runSmokeTest = jest.spyOn(context.services, 'runSmokeTest');
