@@ -18,7 +18,7 @@ export const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|Proces
 /** The alarms that an outage of Sync storage can set off: its own, and the crash loop alarm that all services share. */
 const SYNC_STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
 const SYNC_STORAGE_5XX_ALARM = /^AlarmsSync\w+sFail/;
-const SYNC_STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
+const SYNC_STORAGE_CHECKS: readonly string[] = ['first sync', 'Sync record', 'Sync uploads'];
 const ALARM_POLL_MS = 20_000;
 
 interface Alarm {

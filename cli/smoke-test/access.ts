@@ -25,6 +25,12 @@ const LOCAL_NETWORK_ERROR =
 /** Three wrong passwords or five wrong codes start a block, which would also fail the checks after a rollback. */
 const FINAL_ERRNOS = [SERVICE_ERRORS.INCORRECT_PASSWORD.errno, SERVICE_ERRORS.INCORRECT_BACKUP_CODE.errno];
 
+/** Like `fetch`, but rejects unless the response has the expected status, which by default is 200. */
+export type CheckedFetch = (
+  url: Parameters<typeof globalThis.fetch>[0],
+  init?: RequestInit & { readonly expectedStatus?: number },
+) => Promise<Response>;
+
 export interface SmokeTarget {
   readonly accountsUrl: string;
   readonly tokensUrl: string;
@@ -34,7 +40,7 @@ export interface SmokeTarget {
   readonly otherStorageUrl?: string | undefined;
   /** The address of the test account. */
   readonly email: string;
-  readonly fetch: typeof globalThis.fetch;
+  readonly fetch: CheckedFetch;
   readonly operator: Operator;
 }
 
@@ -74,10 +80,10 @@ export function regionalDispatcher(environment: Environment, regionName: string)
   });
 }
 
-/** Returns a `fetch` that throws a CheckError with the route, unless the request succeeds. */
-export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
-  return async (url, init) => {
-    const route = `${init?.method ?? 'GET'} ${new URL(String(url)).pathname}`;
+/** Returns a `fetch` that throws a CheckError with the route, unless the response has the expected status. */
+export function checkedFetch(dispatcher: Dispatcher): CheckedFetch {
+  return async (url, { expectedStatus, ...init } = {}) => {
+    const route = `${init.method ?? 'GET'} ${new URL(String(url)).pathname}`;
     const noResponse = (error: unknown): never => {
       const reason = explain(error);
       throw new CheckError(LOCAL_NETWORK_ERROR.test(reason) ? 'inconclusive' : 'failed', `${route}: ${reason}`);
@@ -86,19 +92,34 @@ export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
     const response = await fetch(String(url), { ...(init as object), dispatcher, signal }).catch(noResponse);
     const body = await response.text().catch(noResponse);
     const { status } = response;
-    // The client corrects the operator's clock with `serverTime`, and retries.
-    if (status === 200 || status === 202 || (status === 401 && body.includes('"serverTime"')))
-      return new Response(body, {
-        status,
-        headers: { 'content-type': response.headers.get('content-type') ?? 'none' },
-      });
-    const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
-    // The service's own errors are JSON. The firewall blocks addresses with a bad reputation, such as shared CI runners.
-    const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));
-    const isFinal = FINAL_ERRNOS.includes(Object(tryParseJson(body)).errno);
-    const detail = `${route} returned ${status} ${excerpt}`.trim();
-    throw new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', detail, { isFinal });
+    // The client library corrects the operator's clock with `serverTime`, and retries.
+    const isClockWrong = expectedStatus === undefined && status === 401 && body.includes('"serverTime"');
+    if (status === (expectedStatus ?? 200) || isClockWrong) {
+      // Without a type, `Response` would add its own.
+      const headers = { 'content-type': 'none', ...Object.fromEntries(response.headers) };
+      return new Response(status === 304 ? null : body, { status, headers });
+    }
+    throw statusError({ route, status, body, expectedStatus: expectedStatus ?? 200 });
   };
+}
+
+interface UnexpectedResponse {
+  readonly route: string;
+  readonly status: number;
+  readonly body: string;
+  readonly expectedStatus: number;
+}
+
+function statusError({ route, status, body, expectedStatus }: UnexpectedResponse): CheckError {
+  const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
+  // The service's own errors are JSON. The firewall blocks addresses with a bad reputation, such as shared CI runners.
+  const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));
+  // Only this command writes the account's records, so no outage or delay explains a misjudged precondition.
+  const isPreconditionWrong = status === 412 || (expectedStatus === 412 && status === 200);
+  const isFinal = isPreconditionWrong || FINAL_ERRNOS.includes(Object(tryParseJson(body)).errno);
+  const expectation = expectedStatus === 200 ? '' : ` instead of ${expectedStatus}`;
+  const detail = `${route} returned ${status}${expectation} ${excerpt}`.trim();
+  return new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', detail, { isFinal });
 }
 
 export type Operator = Pick<

@@ -69,25 +69,33 @@ export async function checkCertificate(client: AccountsClient, { sessionToken, u
   if (!principal?.email?.startsWith(`${uid}@`)) throw new Error(`${subject} is for another user`);
 }
 
+/** Sends the requests of the page that follows a sign-in. */
+export async function checkAccountPage(client: AccountsClient, { sessionToken }: Session): Promise<void> {
+  if (!(await client.emailStatus(sessionToken)).verified)
+    throw new Error('GET /v1/recovery_email/status returned 200, but the account is not verified');
+  await client.attachedClients(sessionToken);
+  await client.devices(sessionToken);
+  await client.securityStatus(sessionToken);
+  await client.syncData(sessionToken);
+}
+
 export async function checkProfile(
   { accountsUrl, fetch }: SmokeTarget,
   client: AccountsClient,
   { sessionToken, uid }: Session,
 ): Promise<void> {
   const token = await client.accessToken(sessionToken, { ...FIREFOX_SYNC, scope: 'profile' });
-  const headers = { authorization: `Bearer ${token.access_token}` };
-  const profile = await (await fetch(`${accountsUrl}/profile/v1/profile`, { headers })).json();
-  if (Object(profile).uid !== uid) throw new Error("GET /profile/v1/profile returned 200, but not this user's profile");
-}
-
-export async function checkDevices(client: AccountsClient, { sessionToken }: Session): Promise<void> {
-  const availableCommands = { 'https://identity.mozilla.com/cmd/open-uri': randomBytes(16).toString('hex') };
-  const fields = { name: 'Smoke test', availableCommands };
-  const { id } = await client.putDevice(sessionToken, { ...fields, type: 'desktop' });
-  await client.putDevice(sessionToken, { ...fields, id });
-  if (!(await client.devices(sessionToken)).some((device) => device.id === id))
-    throw new Error('GET /v1/account/devices returned 200, but not the registered device');
-  if (!(await client.attachedClients(sessionToken)).some(({ isCurrentSession }) => isCurrentSession))
-    throw new Error('GET /v1/account/attached_clients returned 200, but not this session');
-  await client.deviceCommands(sessionToken);
+  const url = `${accountsUrl}/profile/v1/profile`;
+  const headers = { authorization: `Bearer ${token.access_token}`, accept: 'application/json' };
+  const response = await fetch(url, { headers });
+  const subject = 'GET /profile/v1/profile returned 200';
+  const profile = Object(await response.json());
+  if (profile.uid !== uid) throw new Error(`${subject}, but not this user's profile`);
+  if (!String(profile.avatar).startsWith(`${accountsUrl}/`))
+    throw new Error(`${subject}, but no avatar of this service`);
+  await fetch(profile.avatar);
+  const etag = response.headers.get('etag');
+  if (etag === null) throw new Error(`${subject}, but no ETag`);
+  await fetch(url, { headers: { ...headers, 'if-none-match': etag }, expectedStatus: 304 });
+  await fetch(url, { headers: { ...headers, 'if-none-match': '"stale"' } });
 }

@@ -8,6 +8,7 @@ import { type SmokeTarget, withTarget } from './access.ts';
 import { acceptInvitation, clientOf, FIREFOX_SYNC, invite, readSyncKeyId } from './account.ts';
 import type { Authenticator } from './authenticator.ts';
 import { CheckError, type Checklist, type Checks, createChecklist, hasPassed } from './checks.ts';
+import { listDevices } from './devices.ts';
 import {
   checkEmailedPages,
   createResetLink,
@@ -17,7 +18,9 @@ import {
   openNewLink,
   sendHeldCode,
 } from './links.ts';
-import { createRefreshToken, DESKTOP, RELEASED_CLIENTS, refresh } from './oauth.ts';
+import { ANDROID, createRefreshToken, DESKTOP, RELEASED_CLIENTS, refresh } from './oauth.ts';
+import { checkSyncUploads, expectRecord } from './records.ts';
+import { bearerSession, withToken } from './schemes.ts';
 import {
   addAuthenticator,
   checkRecoveryKey,
@@ -26,7 +29,8 @@ import {
   type RecoveryKey,
   requireSecurityFeatures,
 } from './security.ts';
-import { checkSyncToken, checkSyncUploads, connectToStorage, requestToken } from './sync.ts';
+import { connectToStorage } from './storage.ts';
+import { checkSyncToken, requestToken } from './sync-token.ts';
 
 /** All regions use the same account. */
 const ACCOUNT_NAME = 'existing-user';
@@ -130,7 +134,7 @@ export async function createExistingUser(target: SmokeTarget): Promise<Creation>
   });
   await check('record', async () => {
     const payload = randomBytes(16).toString('hex');
-    await connectToStorage(target, syncToken())('PUT', RECORD_PATH, { payload });
+    await connectToStorage(target, syncToken())('PUT', RECORD_PATH, { body: { payload } });
     user.recordPayload = payload;
   });
   return { user, checks };
@@ -147,6 +151,10 @@ export async function checkExistingUser(target: SmokeTarget, user: ExistingUser,
       accessTokens.set(oauthClient.clientId, await refresh(target, refreshToken, oauthClient));
     });
   }
+  await check("existing user's Bearer session", () => bearerSession(target, user.sessionToken)('/v1/session/status'));
+  const phoneToken = user.refreshTokens[ANDROID.clientId];
+  if (phoneToken !== undefined)
+    await check("existing user's Bearer refresh token", () => listDevices(withToken(target, phoneToken)));
   await checkAuthorizations(target, user, { check, session, attempt });
   await checkRecovery(target, user, { check, session, attempt });
   await checkSync(target, user, { check, refreshedToken: accessTokens.get(DESKTOP.clientId) });
@@ -289,12 +297,9 @@ async function checkSync(
   if (recordPayload === undefined) return;
   // The record is on the user's own node, whichever region is tested.
   const home = { ...target, storageUrl: new URL(syncEndpoint).origin, otherStorageUrl: undefined };
-  await check("existing user's record", async () => {
-    const record = await connectToStorage(home, syncToken())('GET', RECORD_PATH);
-    if (Object(record).payload !== recordPayload)
-      throw new Error(`GET ${RECORD_PATH} returned 200, but not the record that was stored`);
-  });
-  await check("existing user's upload", () => checkSyncUploads(home, syncToken()));
+  const storage = () => connectToStorage(home, syncToken());
+  await check("existing user's record", () => expectRecord(storage(), RECORD_PATH, recordPayload));
+  await check("existing user's upload", () => checkSyncUploads(storage()));
 }
 
 /** A move off a node that an operator has closed or removed is not the release's fault. */

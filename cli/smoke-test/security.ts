@@ -1,17 +1,14 @@
 /** Sets up and uses the existing user's authenticator, backup codes and recovery key. */
 
-import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Session } from '../../app/client/client.ts';
 import { deriveTokenKeys } from '../../app/client/onepw.ts';
-import { createTransport, type Requests } from '../../app/client/transport.ts';
+import type { Requests } from '../../app/client/transport.ts';
 import type { SmokeTarget } from './access.ts';
 import { clientOf } from './account.ts';
 import { type Authenticator, stepAt, takeCode, totpCode } from './authenticator.ts';
 import { CheckError } from './checks.ts';
 import { recoverWithClient } from './client-derivation.ts';
-
-const REQUEST_TIMEOUT_MS = 30_000;
+import { hawkSender } from './schemes.ts';
 
 export async function requireSecurityFeatures(target: SmokeTarget, { sessionToken }: Session): Promise<void> {
   const { isEnabled } = await clientOf(target).securityStatus(sessionToken);
@@ -77,24 +74,11 @@ export interface RecoveryKey {
 
 /** Recovers kB as the reset page does, but sets no password. */
 export async function checkRecoveryKey(
-  { accountsUrl, fetch }: SmokeTarget,
+  target: SmokeTarget,
   accountResetToken: string,
   { key, kB }: RecoveryKey,
 ): Promise<void> {
-  const transport = createTransport({
-    url: accountsUrl,
-    fetch,
-    now: Date.now,
-    random: randomBytes,
-    timeoutMs: REQUEST_TIMEOUT_MS,
-    retriesMax: 0,
-    retryAfterMsMax: 0,
-    pause: sleep,
-    language: undefined,
-  });
-  const token = deriveTokenKeys('accountResetToken', accountResetToken);
-  const post: Requests['post'] = <Result>(path: string, body: Readonly<Record<string, unknown>>) =>
-    transport.send({ method: 'POST', path, body, token }) as Promise<Result>;
+  const post = hawkSender(target, deriveTokenKeys('accountResetToken', accountResetToken)) as Requests['post'];
   if ((await recoverWithClient(post, key)).kB !== kB)
     throw new Error('POST /v1/recoveryKey/data returned 200, but the data holds another key');
 }

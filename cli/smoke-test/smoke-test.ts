@@ -4,8 +4,8 @@ import type { Environment } from '../../regions/schema.ts';
 import { type SmokeTarget, withTarget } from './access.ts';
 import {
   acceptInvitation,
+  checkAccountPage,
   checkCertificate,
-  checkDevices,
   checkProfile,
   clientOf,
   FIREFOX_SYNC,
@@ -14,7 +14,12 @@ import {
 } from './account.ts';
 import { checkDiscovery, checkLinkPage, checkSignInPage } from './browser.ts';
 import { type Check, createChecklist } from './checks.ts';
-import { checkSyncRecord, checkSyncToken, checkSyncUploads } from './sync.ts';
+import { registerDevice } from './devices.ts';
+import { checkDesktop, checkPhone } from './firefox.ts';
+import { checkFirstSync, checkSyncRecord, checkSyncUploads } from './records.ts';
+import { bearerSession, hawkSession } from './schemes.ts';
+import { connectToStorage } from './storage.ts';
+import { checkSyncToken } from './sync-token.ts';
 
 export const SMOKE_CHECKS = [
   'accounts heartbeat',
@@ -29,7 +34,12 @@ export const SMOKE_CHECKS = [
   'OAuth token',
   'profile',
   'devices',
+  'account page',
+  'desktop with Hawk',
+  'desktop with Bearer tokens',
+  'phone',
   'Sync token',
+  'first sync',
   'Sync record',
   'Sync uploads',
   'delete account',
@@ -73,14 +83,24 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   await check('certificate', () => checkCertificate(client, session()));
   const oauth = await check('OAuth token', () => client.accessToken(session().sessionToken, FIREFOX_SYNC));
   await check('profile', () => checkProfile(target, client, session()));
-  await check('devices', () => checkDevices(client, session()));
+  const withPeer = await check('devices', async () => {
+    const { sessionToken } = session();
+    const { id } = await registerDevice(hawkSession(target, sessionToken), 'desktop');
+    return { password: account().user.password, peer: { id, sessionToken } };
+  });
+  await check('account page', () => checkAccountPage(client, session()));
+  await check('desktop with Hawk', () => checkDesktop(target, withPeer(), hawkSession));
+  await check('desktop with Bearer tokens', () => checkDesktop(target, withPeer(), bearerSession));
+  await check('phone', () => checkPhone(target, withPeer()));
   const syncToken = await check('Sync token', async () => {
     const accessToken = oauth().access_token;
     const keyId = await readSyncKeyId(client, session(), keys().kB);
     return checkSyncToken(target, session().uid, { accessToken, keyId });
   });
-  await check('Sync record', () => checkSyncRecord(target, syncToken()));
-  await check('Sync uploads', () => checkSyncUploads(target, syncToken()));
+  const storage = () => connectToStorage(target, syncToken());
+  await check('first sync', () => checkFirstSync(storage()));
+  await check('Sync record', () => checkSyncRecord(storage()));
+  await check('Sync uploads', () => checkSyncUploads(storage()));
   await check('delete account', async () => {
     await client.destroyAccount(account().user);
     leftoverUid = undefined;

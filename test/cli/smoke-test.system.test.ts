@@ -33,7 +33,7 @@ let url: string;
 /** The proxy's own responses, by path or by method and path. */
 let faults: Record<string, Fault> = {};
 let requests: string[] = [];
-let email = 'smoke@example.org';
+let email: string;
 
 beforeAll(async () => {
   const proxy = await startBoxProxy(cleanup, (method, path) => {
@@ -54,6 +54,8 @@ beforeEach(() => {
   faults = {};
   requests = [];
   aws.instances = ['i-online'];
+  // An address gets 100 authorization codes in 15 minutes. That is not enough for all these tests.
+  email = `${randomUUID()}@example.org`;
 });
 afterAll(() => cleanup.disposeAsync());
 
@@ -86,12 +88,7 @@ test.each([
   faults = { '/v1/account/login': [status, 'no'] };
   expect(notPassed(await run())).toMatchObject([
     { name: 'sign in', verdict, detail: `POST /v1/account/login returned ${status} no` },
-    ...['keys', 'certificate', 'OAuth token', 'profile', 'devices', 'Sync token', 'Sync record', 'Sync uploads'].map(
-      (name) => ({
-        name,
-        verdict: 'skipped',
-      }),
-    ),
+    ...SMOKE_CHECKS.slice(SMOKE_CHECKS.indexOf('keys'), -1).map((name) => ({ name, verdict: 'skipped' })),
   ]);
 });
 
@@ -172,12 +169,13 @@ test.each([
 });
 
 test.each([
-  ['POST /1.5/UID/storage/tabs', 500, 'returned 500'],
-  ['POST /1.5/UID/storage/clients', 200, 'lacks clients'],
-  ['POST /1.5/UID/storage/history', 200, 'started no batch'],
-  ['GET /1.5/UID/storage/history', 200, 'not the records that were uploaded'],
-])('if only %s returns %i and does nothing, the uploads fail', async (route, status, detail) => {
-  faults = { [route]: [status, '[]'] };
+  ['POST /1.5/UID/storage/tabs', 500, '[]', 'returned 500'],
+  ['POST /1.5/UID/storage/clients', 200, '{"success":[]}', 'did not list the record as stored'],
+  ['POST /1.5/UID/storage/history', 200, '{}', 'returned 200 instead of 202'],
+  ['GET /1.5/UID/info/collections', 200, '{}', 'clients has the time undefined'],
+  ['GET /1.5/UID/storage/history', 200, '[]', 'not exactly the records that were uploaded'],
+])('if only %s returns %i and does nothing, the uploads fail', async (route, status, body, detail) => {
+  faults = { [route]: [status, body] };
   expect(notPassed(await run())).toEqual([
     { name: 'Sync uploads', verdict: 'failed', detail: expect.stringContaining(detail) },
   ]);
@@ -209,6 +207,7 @@ test("it sends a batch, and each kind of request in today's traffic except sign-
 test('storage is skipped on an external node', async () => {
   const skipped = { verdict: 'skipped', detail: `the account was assigned to the external node ${url}` };
   expect(notPassed(await run({}, 'https://us-east-1.sync.example.org'))).toEqual([
+    { name: 'first sync', ...skipped },
     { name: 'Sync record', ...skipped },
     { name: 'Sync uploads', ...skipped },
   ]);
@@ -225,7 +224,7 @@ test.each([
   const { nodes } = await withBox(({ operator }) => operator.listNodes({ service: SYNC_SERVICE }));
   await piclIdp(['nodes', 'remove', storageUrl, ...data]);
   const skipped = { verdict: 'skipped', detail: `${storageUrl} is closed, down, full or not registered` };
-  expect(notPassed(result)).toMatchObject([skipped, skipped]);
+  expect(notPassed(result)).toMatchObject([skipped, skipped, skipped]);
   expect(nodes.find(({ node }) => node === storageUrl)).toMatchObject({ [state.slice(2)]: true, load: 0 });
 });
 
@@ -249,10 +248,6 @@ describe('an existing user', () => {
     notPassed({ checks: await checksOf(user, attempt) });
   const countRequests = (end: string) => requests.filter((sent) => sent.endsWith(end)).length;
   const nodes = (...args: string[]) => piclIdp(['nodes', ...args, '--data', aws.dataFolder]);
-  // An address gets 100 authorization codes in 15 minutes. That is not enough for all these tests.
-  beforeEach(() => {
-    email = `${randomUUID()}@example.org`;
-  });
 
   test('replaces a leftover one, outlives a smoke test, and is deleted by the operator', async () => {
     await existingUser.create(environment, 'us-east-1');
@@ -493,6 +488,7 @@ test('the Sync token is skipped if no node accepts users', async () => {
   await piclIdp(['nodes', 'update', url, '--closed', '--environment', 'dev'], aws.env);
   expect(notPassed(await run())).toMatchObject([
     { name: 'Sync token', verdict: 'skipped' },
+    { name: 'first sync', verdict: 'skipped' },
     { name: 'Sync record', verdict: 'skipped' },
     { name: 'Sync uploads', verdict: 'skipped' },
   ]);

@@ -1,5 +1,6 @@
 /** Replaces a real production box with good and bad releases, under the checks of `picl-idp deploy`. */
 
+import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
@@ -21,7 +22,7 @@ import { fixtureEnvironment } from '../fixtures/environments.ts';
 import { startBoxProxy } from '../support/cli/box-proxy.ts';
 import { EXISTING_USER_CHECKS } from '../support/cli/existing-user-checks.ts';
 import { tempDir } from '../support/temp-dir.ts';
-import { fileOf, unpack } from './released.ts';
+import { fileOf, releasesWith, unpack } from './released.ts';
 
 jest.setTimeout(300_000);
 
@@ -83,6 +84,8 @@ function contextFor(dataFolder: string, log: (line: string) => void): Context {
       const urls = { accountsUrl: url, tokensUrl: url, storageUrl: url };
       return use({ ...urls, email: `${name}@example.org`, fetch: checkedFetch(getGlobalDispatcher()), operator });
     });
+  // Real deploys are minutes apart. Here they would use up the 25 smoke tests that an address gets in 15 minutes.
+  const smokeName = randomUUID();
   let now = 0;
   const services: Partial<Context['services']> = {
     clock: {
@@ -91,7 +94,7 @@ function contextFor(dataFolder: string, log: (line: string) => void): Context {
         now += ms;
       },
     },
-    runSmokeTest: () => withBox('smoke', runSmokeChecks),
+    runSmokeTest: () => withBox(smokeName, runSmokeChecks),
     existingUser: {
       create: () => withBox('existing', createExistingUser),
       check: (_environment, _region, user, attempt) =>
@@ -103,6 +106,16 @@ function contextFor(dataFolder: string, log: (line: string) => void): Context {
   const environment = fixtureEnvironment('dev');
   return { environment, options: {}, services, reporter, assertLockHeld: async () => undefined } as unknown as Context;
 }
+
+test.each(releasesWith('box.tar.gz'))('a box of %s passes the smoke test', async (commit) => {
+  await using own = new AsyncDisposableStack();
+  const command = [process.execPath, join(keptRelease(commit), 'picl-idp.js'), 'start'] as const;
+  const box = await startBox({ command, isInMemory: true, parameters: proxy.boxParameters });
+  own.defer(async () => void (await box.stop()));
+  const { services, environment } = contextFor(box.dataFolder, () => undefined);
+  const { checks } = await services.runSmokeTest(environment, REGION);
+  expect(checks.filter(({ verdict }) => verdict !== 'passed')).toEqual([]);
+});
 
 describe.each([
   ['the current sources', currentRelease, [...LOCKOUTS, ...OTHER_DEFECTS]],

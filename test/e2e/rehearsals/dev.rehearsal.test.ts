@@ -6,6 +6,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { SMOKE_CHECKS } from '../../../cli/smoke-test/smoke-test.ts';
 import { expectSynced, startDevice } from './mysql/devices.ts';
 import { usersOf } from './mysql/helpers.ts';
 import { LOCKOUTS, makeChangedRelease } from './two-regions/changed-release.ts';
@@ -59,7 +60,11 @@ test(
     cleanup.defer(() => rmSync(root, { recursive: true, force: true }));
     const original = await readState();
 
-    expect(await rehearsal.console('deploy', '--assembly', assembly)).toMatchObject({ code: 0, stderr: '' });
+    expect(await rehearsal.console('deploy', '--assembly', assembly)).toMatchObject({
+      code: 0,
+      stderr: '',
+      stdout: expect.stringContaining(`us-east-1 passed: ${SMOKE_CHECKS.join(', ')}`),
+    });
     const released = await readState();
     expect(released.instance).not.toBe(original.instance);
     expect(released.release).not.toBe(original.release);

@@ -12,6 +12,9 @@ import { tempDir } from '../temp-dir.ts';
 
 export type Fault = readonly [status: number, body: string, type?: string];
 
+/** With these, the smoke test goes on to check the body of a storage response. */
+const SYNC_TIMESTAMPS = { 'x-last-modified': '1.00', 'x-weave-timestamp': '1.00' };
+
 /** @param findFault returns the proxy's own response to a request, if it has one */
 export async function startBoxProxy(
   cleanup: AsyncDisposableStack,
@@ -28,8 +31,10 @@ export async function startBoxProxy(
   const proxy = createServer({ cert: issued.certificatePem, key: issued.privateKeyPem }, (incoming, reply) => {
     const { method = '', url: path = '' } = incoming;
     const fault = findFault(method, path);
-    if (fault !== undefined)
-      return void reply.writeHead(fault[0], { 'content-type': fault[2] ?? 'text/plain' }).end(fault[1]);
+    if (fault !== undefined) {
+      const [status, body, type = 'text/plain'] = fault;
+      return void reply.writeHead(status, { 'content-type': type, ...SYNC_TIMESTAMPS }).end(body);
+    }
     const port = { '/1.0/': ports.tokens, '/1.5/': ports.storage }[path.slice(0, 5)] ?? ports.accounts;
     const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' };
     const outgoing = request({ host: '127.0.0.1', port, method, path, headers }, (response) =>

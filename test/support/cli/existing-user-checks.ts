@@ -10,6 +10,8 @@ export const EXISTING_USER_CHECKS: readonly string[] = [
   'refresh token for Firefox for iOS',
   'refresh token for Firefox Lockwise',
   'refresh token for Thunderbird',
+  'Bearer session',
+  'Bearer refresh token',
   'new authorization code for Firefox',
   'new authorization code for Firefox for Android',
   'new authorization code for Firefox for iOS',

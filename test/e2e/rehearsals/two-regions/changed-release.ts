@@ -11,6 +11,10 @@ const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'tools', 'cdk.json'
 /** The places where a release can get more code, which is inserted after the match. */
 export const PLACES = {
   upload: { path: 'app/services/syncstorage/routes/writing.ts', pattern: /\*'POST \/storage\/:collection'.*\n/ },
+  precondition: {
+    path: 'app/services/syncstorage/requests/conditions.ts',
+    pattern: /lastModified >(?= unmodifiedSince)/,
+  },
   router: { path: 'app/services/log-router/main.ts', pattern: /^(?=await runService\()/m },
   start: { path: 'app/services/webhead/main.ts', pattern: /^(?=await runService\()/m },
   assets: { path: 'app/services/webhead/pages/pages.ts', pattern: /for \(const .* of assets\) \{\n/ },
@@ -36,10 +40,17 @@ export const LOCKOUTS = [
     cause: 'invitation link: GET /page/v1/complete_reset_password returned 404',
   },
   {
-    change: 'no client for Android',
+    change: 'no client for iOS',
     place: 'clients',
-    statement: '.filter(({ id }) => id !== ANDROID_ID)',
-    cause: `existing user's refresh token for Firefox for Android: POST /v1/oauth/token returned 400 .*"errno":162`,
+    statement: '.filter(({ id }) => id !== IOS_ID)',
+    cause: `existing user's refresh token for Firefox for iOS: POST /v1/oauth/token returned 400 .*"errno":162`,
+  },
+  {
+    change: 'a precondition that rejects current uploads',
+    place: 'precondition',
+    statement: '=',
+    // This failure ends the attempts, so the box may still have been booting during the checks before it.
+    cause: '(.*; )?first sync: PUT /1.5/\\d+/storage/meta/global returned 412',
   },
 ] as const;
 const SYNTH_TIMEOUT_MS = 300_000;
