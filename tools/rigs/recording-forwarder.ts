@@ -1,6 +1,6 @@
 /** A reverse proxy that records every request, so that a test can assert that a service never received a value. */
 
-import { createServer, request as forward } from 'node:http';
+import { createServer, request as forward, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 
 /** A completed request. The sizes include the headers. */
@@ -13,6 +13,16 @@ export interface Exchange {
   readonly isNewConnection: boolean;
 }
 
+/** A request, and the head of its response. */
+export interface Message {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+  readonly status: number;
+  readonly responseHeaders: IncomingHttpHeaders;
+}
+
 export interface RecordingForwarder {
   readonly url: string;
   /** The upstream URL. Change it only while no request is in flight. */
@@ -22,6 +32,7 @@ export interface RecordingForwarder {
   /** The request line, headers and body of every request so far. */
   readonly received: readonly string[];
   readonly exchanges: Exchange[];
+  readonly messages: readonly Message[];
   /** Closes the idle connections, as a load balancer does after its idle timeout. */
   closeIdleConnections(): void;
   stop(): Promise<void>;
@@ -30,6 +41,7 @@ export interface RecordingForwarder {
 export async function startRecordingForwarder(): Promise<RecordingForwarder> {
   const received: string[] = [];
   const exchanges: Exchange[] = [];
+  const messages: Message[] = [];
   const countedBytes = new WeakMap<Socket, { bytesRead: number; bytesWritten: number }>();
   const forwarder = { target: '', targetsBelow: new Map<string, string>() };
   const server = createServer(async (incoming, reply) => {
@@ -51,7 +63,9 @@ export async function startRecordingForwarder(): Promise<RecordingForwarder> {
     });
     const [, target = forwarder.target] = [...forwarder.targetsBelow].find(([path]) => url.startsWith(path)) ?? [];
     const outgoing = forward(target + url, { method, headers }, (response) => {
-      reply.writeHead(response.statusCode ?? 502, response.rawHeaders);
+      const status = response.statusCode ?? 502;
+      messages.push({ method, url, headers, body: body.toString(), status, responseHeaders: response.headers });
+      reply.writeHead(status, response.rawHeaders);
       response.pipe(reply);
     });
     outgoing.on('error', () => reply.writeHead(502).end());
@@ -65,6 +79,7 @@ export async function startRecordingForwarder(): Promise<RecordingForwarder> {
     url,
     received,
     exchanges,
+    messages,
     closeIdleConnections: () => server.closeIdleConnections(),
     stop: async () => {
       server.close().closeAllConnections();
