@@ -3,8 +3,8 @@
 import { Command } from 'commander';
 import { BaseRefused } from './guard/base.ts';
 import { compareWithCommit } from './guard/compare.ts';
+import { SynthesisFailed } from './project/app.ts';
 import { isEntryPoint } from './project/entry-point.ts';
-import { SynthesisFailed } from './project/report-errors.ts';
 import { reviewMarkdown } from './review/markdown.ts';
 import { reviewChange } from './review/review.ts';
 import { readSourceChanges } from './review/sources.ts';

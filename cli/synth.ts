@@ -4,11 +4,11 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
-import { runApp } from './project/app.ts';
 import { isEntryPoint } from './project/entry-point.ts';
 import { API_RULE_NAMES, explainViolations } from './topology/api-rules.ts';
 import { type AssembledStack, readAssembly } from './topology/assembly.ts';
 import { AssemblyInUse, replaceAssembly } from './topology/assembly-folder.ts';
+import { synthesizeInto } from './topology/synthesize-now.ts';
 
 /**
  * The CDK metadata type for validation findings that are acknowledged (suppressed). Its data maps each finding id to a
@@ -59,11 +59,11 @@ function validateOutputFolder(folder: string): string {
 function writeAssembly(output: string, skipped: readonly string[]): boolean {
   try {
     return replaceAssembly(output, (folder) => {
-      const { succeeded, messages } = runApp(process.cwd(), folder);
+      const { stacks, messages } = synthesizeInto(process.cwd(), folder);
       process.stderr.write(messages);
-      const violations = succeeded ? explainViolations(readAssembly(folder), { skipped }) : undefined;
+      const violations = stacks && explainViolations(stacks, { skipped });
       if (violations !== undefined) process.stderr.write(`${violations}\n`);
-      const isValid = succeeded && violations === undefined;
+      const isValid = stacks !== undefined && violations === undefined;
       if (!isValid) process.exitCode = 1;
       return isValid;
     });

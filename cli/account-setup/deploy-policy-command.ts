@@ -1,15 +1,13 @@
 /** `picl-idp deploy-policy`: writes the IAM policies of a deploy to files, or uploads them. */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import { neededBakes } from '../images/needed.ts';
-import { runApp } from '../project/app.ts';
 import { loadEnvironment } from '../project/environments.ts';
 import { exitOnError, reportConfigErrors } from '../project/report-errors.ts';
-import { type AssembledStack, readAssembly, stacksOf } from '../topology/assembly.ts';
+import { stacksOf } from '../topology/assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { boundaryFiles } from './boundary.ts';
 import { deployPolicyFiles } from './deploy-policy.ts';
@@ -43,7 +41,9 @@ async function uploadPolicies(name: string, json: boolean): Promise<void> {
   const environment = loadEnvironment(name);
   const bakes = neededBakes(process.cwd(), environment);
   if (!json) console.log('synthesizing the templates');
-  const allStacks = synthesize({ bakesService: bakes.some(({ kinds }) => kinds.includes('service')) });
+  const bakesService = bakes.some(({ kinds }) => kinds.includes('service'));
+  // The policies must cover the templates as they will be after the bake.
+  const allStacks = synthesizeWorkingTree({ [BEFORE_BAKE_VARIABLE]: bakesService ? 'service' : '' });
   // `release pipelines` may deploy these although no bake is due.
   const pipelineStacks = allStacks.filter(
     (stack) => stack.environment === undefined && stack.account === environment.account,
@@ -56,17 +56,4 @@ async function uploadPolicies(name: string, json: boolean): Promise<void> {
   console.log(
     json ? JSON.stringify({ policy, boundary }) : `deploy policy: ${policy}\npermissions boundary: ${boundary}`,
   );
-}
-
-/** The policies must cover the templates as they will be after the bake. */
-function synthesize({ bakesService }: { readonly bakesService: boolean }): readonly AssembledStack[] {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-policy-'));
-  try {
-    const variables = { CDK_VALIDATION: 'false', [BEFORE_BAKE_VARIABLE]: bakesService ? 'service' : '' };
-    const { succeeded, messages } = runApp(process.cwd(), folder, variables);
-    if (!succeeded) throw new Error(`the templates could not be synthesized:\n${messages}`);
-    return readAssembly(folder);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
 }

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { assemblyOption, populationOption, usersUpTo } from '../project/options.ts';
+import { populationOption, usersUpTo } from '../project/options.ts';
 import type { CostOptions } from './print-cost.ts';
 
 const REQUESTS_PER_SECOND_MAX = 1_000_000;
@@ -23,7 +23,7 @@ export function costCommand(): Command {
       parseRate,
     )
     .addOption(populationOption())
-    .addOption(assemblyOption())
+    .option('--assembly <folder>', "price this cloud assembly instead of synthesizing the project's app")
     .addOption(jsonOption())
     .addHelpText(
       'after',

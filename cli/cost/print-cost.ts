@@ -4,15 +4,20 @@ import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { syncOf } from '../../regions/derived.ts';
 import type { Population } from '../../regions/traffic.ts';
 import { loadEnvironment } from '../project/environments.ts';
-import type { TemplatesOptions } from '../project/options.ts';
-import { readAssembly, stacksOf } from '../topology/assembly.ts';
+import { ASSEMBLY_FOLDER } from '../project/options.ts';
+import { findDependentProject, isClone } from '../project/root.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../topology/assembly.ts';
+import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { type Alternatives, priceAlternatives } from './alternatives.ts';
 import { REUSED_CONNECTION_REQUESTS } from './assumptions.ts';
 import { type CostLine, groupTitle, monthlyCost } from './lines.ts';
 import { type EnvironmentCost, priceEnvironment, SYNC_GROUP } from './price-environment.ts';
 import { PRICES_REGION } from './prices.ts';
 
-export interface CostOptions extends TemplatesOptions {
+export interface CostOptions {
+  /** @default - the project's app is synthesized; outside a project's root, `cdk.out` */
+  readonly assembly?: string;
+  readonly json: boolean;
   readonly users?: number;
   readonly population?: Population;
   readonly requestsPerSecond?: number;
@@ -28,12 +33,12 @@ const DOLLARS_WIDTH = 12;
 
 /** @returns the exit code: 1 if a resource type has no known price, or the environment is too small for `users`. */
 export function printCost(environment: string, options: CostOptions, output: Output): number {
-  const stacks = stacksOf(readAssembly(options.assembly), environment);
+  const stacks = stacksOf(stacksToPrice(options), environment);
   const cost = priceEnvironment(stacks, options);
   const { users, bottlenecks, syncCapacity } = cost;
   if (options.users !== undefined && bottlenecks.length > 0) {
     if (options.json) output.log(JSON.stringify({ environment, users, bottlenecks, syncCapacity }));
-    const heading = `${environment} is too small for ${formatCount(users)} users. To get a price, enlarge it in regions/ and synthesize again:`;
+    const heading = `${environment} is too small for ${formatCount(users)} users. To get a price, enlarge it in regions/:`;
     output.error([heading, ...bottlenecks, ...syncCapacityLines(cost)].join('\n  '));
     return EXIT_FAILURE;
   }
@@ -47,6 +52,11 @@ export function printCost(environment: string, options: CostOptions, output: Out
     for (const line of textLines(cost, sync, alternatives)) output.log(line);
   }
   return cost.unknown.length === 0 ? EXIT_OK : EXIT_FAILURE;
+}
+
+function stacksToPrice({ assembly }: CostOptions): readonly AssembledStack[] {
+  const isProjectRoot = isClone('.') || findDependentProject() === process.cwd();
+  return assembly === undefined && isProjectRoot ? synthesizeWorkingTree() : readAssembly(assembly ?? ASSEMBLY_FOLDER);
 }
 
 function describeLoad({ users, requestsPerSecond }: EnvironmentCost, options: CostOptions): string {

@@ -19,11 +19,11 @@ import {
   type ImageKind,
 } from '../../regions/derived.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
-import { runApp } from '../project/app.ts';
 import { runCdk } from '../project/child.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { readRecordedImages } from '../project/recorded-images.ts';
 import { exitOnError } from '../project/report-errors.ts';
+import { synthesizeInto } from '../topology/synthesize-now.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
 import { bakeImages, findBakedAmis } from './bake.ts';
 import { bakeAndRecord, bakeDeps, requireBakingAccount } from './bake-and-record.ts';
@@ -85,8 +85,9 @@ async function deployPipelines(root: string, regions: readonly string[] | undefi
   const assembly = mkdtempSync(join(tmpdir(), 'picl-idp-pipelines-'));
   try {
     printLine('synthesizing the templates');
-    const { succeeded, messages } = runApp(root, assembly, { [BEFORE_BAKE_VARIABLE]: 'all' });
-    if (!succeeded) throw new Error(`the templates could not be synthesized:\n${messages}`);
+    const synthesis = synthesizeInto(root, assembly, { [BEFORE_BAKE_VARIABLE]: 'all' });
+    if (synthesis.stacks === undefined)
+      throw new Error(`the templates could not be synthesized:\n${synthesis.messages}`);
     const stacks = locations.map(({ region }) => `release-${region}`);
     // Without `--tags`, the tags in `cdk.json` would replace those of the stacks.
     const options = ['--require-approval', 'never', '--tags', ''];

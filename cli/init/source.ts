@@ -9,8 +9,7 @@ const COMMENTS: Readonly<Record<string, string>> = {
   regions: "The first region is the primary. Once deployed, never change a network, or a zone's id or slot.",
   signUp: "Anyone can sign up. To prevent that, use 'closed' and send invitations, or replace this with `signUpAllow`.",
   operatorsMailbox: 'Receives alarms and budget notifications.',
-  budgetDollarsAMonth:
-    'AWS sends an email at 80% of the budget. After `picl-idp synth`, `picl-idp cost` shows the estimate.',
+  budgetDollarsAMonth: 'AWS sends an email at 80% of the budget. `picl-idp cost` shows the estimate.',
   imagesAccount: "The account that bakes the project's AMIs, and shares them with this one.",
   keepsData: 'Data is backed up, and outlives its stacks. `backups` adds copies in a second account and key escrow.',
   'security.trail': "'create' adds a CloudTrail trail. 'existing' relies on the account's or the organization's.",

@@ -2,16 +2,28 @@
 
 import { spawnSync } from 'node:child_process';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { readOptionalJson } from './root.ts';
 
 /** Longer than the launcher's limit, so that the launcher stops a clone's app itself. */
 const TIMEOUT_MS = 330_000;
 const OUTPUT_BYTES_MAX = 64_000_000;
 
-export const LAUNCHER = join(PACKAGE_ROOT, 'bin/launch.cjs');
+/** Synthesis failed. The cause has already been printed. */
+export class SynthesisFailed extends Error {
+  override readonly name = 'SynthesisFailed';
+}
 
-export interface AppResult {
+type Context = Readonly<Record<string, unknown>>;
+
+/** The fields of cdk.json that become context. */
+interface Settings {
+  readonly context?: Context;
+  readonly pathMetadata?: boolean;
+  readonly assetMetadata?: boolean;
+  readonly versionReporting?: boolean;
+}
+
+interface AppResult {
   readonly succeeded: boolean;
   /** The app's warnings and errors. After a failure this includes its stdout, where `tsc` reports. */
   readonly messages: string;
@@ -19,11 +31,10 @@ export interface AppResult {
 
 /** Runs the `build` and `app` commands of the cdk.json in `root`. @param output the folder for the cloud assembly. */
 export function runApp(root: string, output: string, variables: NodeJS.ProcessEnv = {}): AppResult {
-  const { app, build, context, versionReporting = true } = readOptionalJson(join(root, 'cdk.json'));
+  const settings = readOptionalJson(join(root, 'cdk.json'));
+  const { app, build } = settings;
   if (typeof app !== 'string')
     return { succeeded: false, messages: `app in cdk.json: got ${JSON.stringify(app)}, allowed: a command\n` };
-  // As with the CDK CLI, this adds a metadata resource. Without it, the empty stack of `cdk init` fails validation.
-  const cliContext = { 'aws:cdk:version-reporting': versionReporting };
   const cachedContext = readOptionalJson(join(root, 'cdk.context.json'));
   const command = typeof build === 'string' ? `${build} && ${app}` : app;
   const { status, stdout, stderr, error } = spawnSync(command, {
@@ -39,9 +50,34 @@ export function runApp(root: string, output: string, variables: NodeJS.ProcessEn
       // The CDK sorts tags and dependencies by the rules of the user's language, which would change the snapshots.
       LC_ALL: 'C',
       CDK_OUTDIR: resolve(output),
-      CDK_CONTEXT_JSON: JSON.stringify({ ...cachedContext, ...context, ...cliContext }),
+      CDK_CONTEXT_JSON: JSON.stringify(contextOf(settings, cachedContext)),
     },
   });
   if (error !== undefined) return { succeeded: false, messages: `"${command}" did not finish: ${error.message}\n` };
   return { succeeded: status === 0, messages: status === 0 ? String(stderr) : `${stdout}${stderr}` };
+}
+
+/** The context that the CDK CLI passes to the app. That of `~/.cdk.json` is left out, because reviewers lack it. */
+function contextOf(settings: Settings, cachedContext: Context): Context {
+  const { context = {}, pathMetadata = true, assetMetadata = true, versionReporting = true } = settings;
+  return {
+    ...mergeDeep(cachedContext, context),
+    ...(pathMetadata ? { 'aws:cdk:enable-path-metadata': true } : {}),
+    ...(assetMetadata ? { 'aws:cdk:enable-asset-metadata': true } : {}),
+    // This adds a metadata resource. Without it, the empty stack of `cdk init` fails validation.
+    'aws:cdk:version-reporting': versionReporting,
+  };
+}
+
+function mergeDeep(base: Context, overrides: Context): Context {
+  const merged = { ...base };
+  for (const [key, value] of Object.entries(overrides)) {
+    const baseValue = base[key];
+    merged[key] = isObject(baseValue) && isObject(value) ? mergeDeep(baseValue, value) : value;
+  }
+  return merged;
+}
+
+function isObject(value: unknown): value is Context {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

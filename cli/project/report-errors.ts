@@ -3,11 +3,7 @@
 import type { Command } from 'commander';
 import { NotBaked } from '../../lib/machine/not-baked.ts';
 import { EnvironmentsWrong } from '../../regions/environments.ts';
-
-/** Synthesis failed. The cause has already been printed. */
-export class SynthesisFailed extends Error {
-  override readonly name = 'SynthesisFailed';
-}
+import { SynthesisFailed } from './app.ts';
 
 /** Runs `run`. On a configuration or synthesis error, prints the message to stderr and sets exit code 1. */
 export async function reportConfigErrors(run: () => unknown): Promise<void> {

@@ -58,7 +58,7 @@ export interface StackResource {
 }
 
 /** The assembly is missing, is malformed, or does not contain the requested environment. */
-class AssemblyRefused extends Error {
+export class AssemblyRefused extends Error {
   override readonly name = 'AssemblyRefused';
 }
 

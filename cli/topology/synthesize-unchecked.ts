@@ -1,4 +1,7 @@
-/** Writes a CDK cloud assembly quickly for tools and tests, by skipping validation and the release build. */
+/**
+ * Synthesizes environments that the project's app lacks, such as fixtures and estimates, without validation or a
+ * release build. It misses whatever the app adds, so the project's own templates come from `synthesize-now.ts`.
+ */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +9,6 @@ import { App } from 'aws-cdk-lib';
 import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { createTopology } from '../../lib/stacks/topology.ts';
 import type { Environments } from '../../regions/environments.ts';
-import type { ImagePatch } from '../../regions/image-patch.ts';
 import { readOptionalJson } from '../project/root.ts';
 
 /** A placeholder release hash. No consumer of this assembly depends on the real one. */
@@ -16,18 +18,13 @@ const PLACEHOLDER_HASH = '0'.repeat(64);
  * @param folder the output directory, which is created if necessary.
  * @param contentHash the release hash to use in the templates: 64 hexadecimal digits.
  */
-export function synthesizeUnchecked(
-  environments: Environments,
-  folder: string,
-  contentHash = PLACEHOLDER_HASH,
-  imagePatch?: ImagePatch,
-): void {
+export function synthesizeUnchecked(environments: Environments, folder: string, contentHash = PLACEHOLDER_HASH): void {
   const release = join(folder, 'release');
   mkdirSync(release, { recursive: true });
   writeFileSync(join(release, 'release.json'), JSON.stringify({ contentHash }));
   const { context } = readOptionalJson(join(PACKAGE_ROOT, 'cdk.json'));
   process.env['CDK_VALIDATION'] = 'false';
   const app = new App({ context, outdir: folder, analyticsReporting: false });
-  createTopology(app, environments, { folder: release, contentHash, imagePatch });
+  createTopology(app, environments, { folder: release, contentHash });
   app.synth();
 }

@@ -13,16 +13,18 @@ import { OTHER_RELEASE, projectStacks, sharedStacks } from '../support/topology/
 const HASH = 'c0ffee'.repeat(11).slice(0, 64);
 
 describe('test/stacks/snapshots', () => {
-  const wanted = createSnapshots(projectStacks());
+  // The app's output is the received value, so that a diff shows what is new with +.
+  const synthesized = createSnapshots(projectStacks());
 
   test('has exactly one file per stack: npm run snapshots updates them', () => {
-    expect(filesBelow(SNAPSHOTS)).toEqual([...wanted.keys(), OPERATOR_SETTINGS_FILE].sort());
+    expect([...synthesized.keys(), OPERATOR_SETTINGS_FILE].sort()).toEqual(filesBelow(SNAPSHOTS));
   });
 
-  test.each([...wanted.keys()])('%s matches its template: npm run snapshots updates it', (path) => {
-    expect(JSON.parse(readFileSync(join(SNAPSHOTS, path), 'utf8'))).toEqual(JSON.parse(wanted.get(path) ?? ''));
+  test.each([...synthesized.keys()])('%s matches its template: npm run snapshots updates it', (path) => {
+    const snapshot = readFileSync(join(SNAPSHOTS, path), 'utf8');
+    expect(JSON.parse(synthesized.get(path) ?? '')).toEqual(JSON.parse(snapshot));
     // Key order and formatting must match too, so that diffs show only real changes.
-    expect(readFileSync(join(SNAPSHOTS, path), 'utf8') === wanted.get(path)).toBe(true);
+    expect(synthesized.get(path) === snapshot).toBe(true);
   });
 
   test('every file is small enough to review', () => {
@@ -43,14 +45,14 @@ describe('test/stacks/snapshots', () => {
 
 test('test/stacks/settings.json lists every setting and default: npm run snapshots updates it', () => {
   const snapshot = readFileSync(SETTINGS_SNAPSHOT, 'utf8');
-  expect(JSON.parse(snapshot)).toEqual(RELEASE_OF_SOURCES);
+  expect(RELEASE_OF_SOURCES).toEqual(JSON.parse(snapshot));
   expect(snapshot === releaseText(RELEASE_OF_SOURCES)).toBe(true);
   expect(snapshot).toContain('\n      "WEBHEAD_LOG_LEVEL": { "default": "info" },\n');
 });
 
 test('the snapshot of settings that operator commands apply is current: npm run snapshots updates it', () => {
   const snapshot = readFileSync(join(SNAPSHOTS, OPERATOR_SETTINGS_FILE), 'utf8');
-  expect(snapshot).toBe(operatorSettingsText(loadEnvironments().environments));
+  expect(operatorSettingsText(loadEnvironments().environments)).toBe(snapshot);
 });
 
 describe('maskHashes', () => {
@@ -58,6 +60,7 @@ describe('maskHashes', () => {
     ['a hash of 64 digits', `/image/service/${HASH}`, '/image/service/<hash>'],
     ['an asset', `s3://bucket-111111111111-us-east-1/${HASH}.zip`, 's3://bucket-111111111111-us-east-1/<hash>.zip'],
     ['the name of a recipe', `picl-idp-loadtest-ring-${HASH.slice(0, 16)}`, 'picl-idp-loadtest-ring-<hash>'],
+    ['a name with a digit', `picl-idp-dev2-service-${HASH.slice(0, 16)}`, 'picl-idp-dev2-service-<hash>'],
     [
       'the name of a component',
       `picl-idp-dev-service-clean-up-${HASH.slice(0, 16)}`,

@@ -1,13 +1,14 @@
-/** Synthesizes one assembly that all test files share, cached by a hash of the sources. */
+/** Synthesizes the assemblies that all test files share. */
 
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
+import { synthesizeInto, WITHOUT_VALIDATION } from '../../../cli/topology/synthesize-now.ts';
 
-/** Inputs of the cache key. `app/` defines the settings, and `cli/topology` runs the synthesis. */
+/** Inputs of the fixtures' cache key. `app/` defines the settings, and `cli/topology` runs the synthesis. */
 const SOURCES = ['app', 'lib', 'cli', 'regions', 'test/fixtures', 'cdk.json', 'package-lock.json'];
 const FOLDER = '.build/topology-tests';
 /** No test run takes this long, so an older directory is no longer in use. */
@@ -31,9 +32,14 @@ export function hardenedStacks(): readonly AssembledStack[] {
   return readAssembly(assemblyWrittenBy('test/fixtures/synthesize-hardened.ts', '0'.repeat(64)));
 }
 
-/** Returns the stacks of regions/. Use only for assertions that hold for any adopter's configuration. */
+/** Returns the stacks of the app in cdk.json. Use only for assertions that hold for any adopter's configuration. */
 export function projectStacks(): readonly AssembledStack[] {
-  return readAssembly(assemblyWrittenBy('cli/topology/synthesize-command.ts', '0'.repeat(64)));
+  // The app may read any file, so its assembly is shared only within one test run.
+  const assembly = cached(`project-${process.env['PICL_IDP_TEST_RUN_ID'] ?? randomUUID()}`, (folder) => {
+    const { stacks, messages } = synthesizeInto(process.cwd(), folder, WITHOUT_VALIDATION);
+    if (stacks === undefined) throw new Error(`the app in cdk.json does not synthesize:\n${messages}`);
+  });
+  return readAssembly(assembly);
 }
 
 /** Computed once per test file, because it reads about a thousand files. */
@@ -42,9 +48,13 @@ let sourcesHash: string | undefined;
 function assemblyWrittenBy(program: string, contentHash: string): string {
   sourcesHash ??= hashOfSources();
   const key = createHash('sha256').update(sourcesHash).update(program).update(contentHash).digest('hex');
-  const folder = join(FOLDER, key.slice(0, 16));
-  if (!existsSync(folder)) write(program, folder, contentHash);
-  return folder;
+  return cached(key.slice(0, 16), (folder) =>
+    execFileSync(process.execPath, [program, folder, contentHash], {
+      // As in bin/launch.cjs.
+      env: { ...process.env, LC_ALL: 'C' },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    }),
+  );
 }
 
 /** @throws RangeError if there is no such stack. */
@@ -59,21 +69,20 @@ export function sharedTopology(environment: string): Topology {
 }
 
 /** Safe for concurrent Jest workers, because the directory is renamed into place atomically. */
-function write(program: string, folder: string, contentHash: string): void {
+function cached(name: string, write: (folder: string) => void): string {
+  const folder = join(FOLDER, name);
+  if (existsSync(folder)) return folder;
   mkdirSync(FOLDER, { recursive: true });
   removeLeftOver();
   const writing = mkdtempSync(join(FOLDER, 'writing-'));
-  execFileSync(process.execPath, [program, writing, contentHash], {
-    // As in bin/launch.cjs.
-    env: { ...process.env, LC_ALL: 'C' },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
+  write(writing);
   try {
     renameSync(writing, folder);
   } catch (error) {
     rmSync(writing, { recursive: true, force: true });
     if (!existsSync(folder)) throw error;
   }
+  return folder;
 }
 
 function removeLeftOver(): void {
