@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { STACK_LIST_FILE } from '../../lib/cdk/protocol.ts';
 import { BAKE_LOG_PREFIX } from '../../lib/image/image-names.ts';
+import { explainDummyValues, missingLookupSchema } from './lookups.ts';
 
 /** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
 export type TemplateValue =
@@ -57,7 +58,7 @@ export interface StackResource {
   readonly resource: Resource;
 }
 
-/** The assembly is missing, is malformed, or does not contain the requested environment. */
+/** The assembly is missing or malformed, has an unresolved lookup, or lacks the requested environment. */
 export class AssemblyRefused extends Error {
   override readonly name = 'AssemblyRefused';
 }
@@ -79,7 +80,10 @@ const stackArtifact = z.object({
     bootstrapStackVersionSsmParameter: z.string().optional(),
   }),
 });
-const manifestSchema = z.object({ artifacts: z.record(z.string(), z.looseObject({ type: z.string() })) });
+const manifestSchema = z.object({
+  artifacts: z.record(z.string(), z.looseObject({ type: z.string() })),
+  missing: z.array(missingLookupSchema).default([]),
+});
 const templateSchema = z.looseObject({
   Resources: z.record(z.string(), z.looseObject({ Type: z.string() })).default({}),
 });
@@ -87,16 +91,16 @@ const templateSchema = z.looseObject({
 /**
  * Reads the stacks of an assembly in manifest order, except those that a dependent project has added.
  * @param folder the output directory of `cdk synth`, for example `cdk.out`.
- * @throws AssemblyRefused if the assembly is missing or malformed.
+ * @throws AssemblyRefused if the assembly is missing or malformed, or if these stacks contain a lookup's dummy value.
  */
 export function readAssembly(folder: string): readonly AssembledStack[] {
-  const { artifacts } = readJson(folder, MANIFEST, manifestSchema);
+  const { artifacts, missing } = readJson(folder, MANIFEST, manifestSchema);
   const ours = existsSync(join(folder, STACK_LIST_FILE))
     ? readJson(folder, STACK_LIST_FILE, z.array(z.string()))
     : Object.keys(artifacts);
   const stacks = Object.entries(artifacts).filter(([id, { type }]) => type === STACK_TYPE && ours.includes(id));
   const stackIds = new Set(stacks.map(([id]) => id));
-  return stacks.map(([id, artifact]) => {
+  const assembled = stacks.map(([id, artifact]) => {
     const { environment, dependencies, properties } = validate(stackArtifact, artifact, `${id} in ${MANIFEST}`);
     const [, account = '', region = ''] = /^aws:\/\/(\d{12})\/(.+)$/.exec(environment) ?? [];
     const name = properties.stackName ?? id;
@@ -113,6 +117,10 @@ export function readAssembly(folder: string): readonly AssembledStack[] {
       template: readJson(folder, properties.templateFile, templateSchema) as unknown as Template,
     };
   });
+  const contents = new Map(assembled.map(({ name, template, tags }) => [name, [template, tags]]));
+  const dummyValues = explainDummyValues(missing, contents);
+  if (dummyValues !== undefined) throw new AssemblyRefused(dummyValues);
+  return assembled;
 }
 
 /** Returns the stacks of one environment. @throws AssemblyRefused if there are none. */
