@@ -71,6 +71,8 @@ export interface EnvironmentCost {
   readonly notPriced: readonly { readonly type: string; readonly count: number; readonly reason: string }[];
   /** Resource and instance types with no known price. The total excludes them. */
   readonly unknown: readonly { readonly type: string; readonly count: number }[];
+  /** The instances among `unknown`, which `groups` leaves out. */
+  readonly unpricedLines: readonly CostLine[];
 }
 
 /** The group with all costs of Sync storage, which has its own allowance. */
@@ -138,6 +140,7 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
     cheaperSyncDatabase: findCheaperSyncDatabase(resources, loads.sync, syncNodeCount),
     notPriced,
     unknown: [...unknown, ...unpricedInstances.map(({ what: type, quantity: count }) => ({ type, count }))],
+    unpricedLines: unpricedInstances,
   };
 }
 

@@ -3,24 +3,27 @@
  * change.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { CostLine } from '../cost/lines.ts';
-import { groupTitle, monthlyCost } from '../cost/lines.ts';
+import { groupTitle, monthlyCost, totalMonthlyCost } from '../cost/lines.ts';
 import { type EnvironmentCost, priceEnvironment } from '../cost/price-environment.ts';
+import { UNKNOWN_PRICE } from '../cost/prices.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 
-interface CostItem {
-  /** For example `webheads: 6 c7g.large -> 6 c7g.xlarge`. */
-  readonly what: string;
-  readonly before: number;
-  readonly after: number;
+/** Dollars per month. An amount is null if it includes something that the change affects and that has no price. */
+export interface Amounts {
+  readonly before: number | null;
+  readonly after: number | null;
 }
 
-export interface CostChange {
+interface CostItem extends Amounts {
+  /** For example `webheads: 6 c7g.large -> 6 c7g.xlarge`. */
+  readonly what: string;
+}
+
+export interface CostChange extends Amounts {
   readonly environment: string;
-  /** Dollars per month. */
-  readonly before: number;
-  readonly after: number;
   /** Largest change first. */
   readonly items: readonly CostItem[];
   /** Why the estimate is missing or incomplete. */
@@ -43,13 +46,18 @@ function costChange({ name: environment, before, after }: ReviewedEnvironment): 
     // instances), but adding instances does not add traffic.
     const newCost = price(after, oldCost?.users);
     const items = costItems(oldCost, newCost);
-    if (items.length === 0) return undefined;
+    const oldUnpriced = unpricedIn(oldCost);
+    const newUnpriced = unpricedIn(newCost);
+    // What has no price counts as 0, which gives the right difference only if both sides have the same of it.
+    const isComparable = isDeepStrictEqual(oldUnpriced, newUnpriced);
+    if (items.length === 0 && isComparable) return undefined;
+    const unpriced = [...new Set([...oldUnpriced, ...newUnpriced])];
     return {
       environment,
-      before: oldCost?.dollarsAMonth ?? 0,
-      after: newCost?.dollarsAMonth ?? 0,
+      before: isComparable || oldUnpriced.length === 0 ? (oldCost?.dollarsAMonth ?? 0) : null,
+      after: isComparable || newUnpriced.length === 0 ? (newCost?.dollarsAMonth ?? 0) : null,
       items,
-      ...missingPriceNote(newCost),
+      ...(unpriced.length === 0 ? {} : { unknown: `no price is known for ${unpriced.join(', ')}` }),
     };
   } catch (error) {
     // An old commit's templates may have an unsupported structure.
@@ -63,43 +71,55 @@ function price(stacks: readonly AssembledStack[], users?: number): EnvironmentCo
   return priceEnvironment(stacks, users === undefined ? {} : { users });
 }
 
-function missingPriceNote(cost: EnvironmentCost | undefined): Pick<CostChange, 'unknown'> {
-  const types = (cost?.unknown ?? []).map(({ type, count }) => `${count} x ${type}`);
-  return types.length === 0 ? {} : { unknown: `no price is known for ${types.join(', ')}` };
+function unpricedIn(cost: EnvironmentCost | undefined): readonly string[] {
+  return (cost?.unknown ?? []).map(({ type, count }) => `${count} x ${type}`);
+}
+
+function linesOf(cost: EnvironmentCost | undefined): readonly CostLine[] {
+  return cost === undefined ? [] : [...cost.groups.flatMap(({ lines }) => lines), ...cost.unpricedLines];
 }
 
 function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost | undefined): readonly CostItem[] {
-  const linesOf = (cost: EnvironmentCost | undefined, group: string) =>
-    cost?.groups.find((costGroup) => costGroup.group === group)?.lines ?? [];
-  const groups = new Set([...(before?.groups ?? []), ...(after?.groups ?? [])].map(({ group }) => group));
+  const oldGroups = Map.groupBy(linesOf(before), ({ group }) => group);
+  const newGroups = Map.groupBy(linesOf(after), ({ group }) => group);
+  const groups = new Set([...oldGroups.keys(), ...newGroups.keys()]);
   return [...groups]
     .flatMap((group): readonly CostItem[] => {
-      const oldLines = linesOf(before, group);
-      const newLines = linesOf(after, group);
-      const hasEqualLine = (line: CostLine, others: readonly CostLine[]) =>
-        others.some(
-          (other) => other.what === line.what && Math.abs(monthlyCost(other) - monthlyCost(line)) < TOLERANCE_DOLLARS,
-        );
-      const removed = oldLines.filter((line) => !hasEqualLine(line, newLines));
-      const added = newLines.filter((line) => !hasEqualLine(line, oldLines));
+      const oldLines = oldGroups.get(group) ?? [];
+      const newLines = newGroups.get(group) ?? [];
+      const removed = oldLines.filter((line) => !newLines.some((other) => costsTheSame(line, other)));
+      const added = newLines.filter((line) => !oldLines.some((other) => costsTheSame(line, other)));
       if (removed.length + added.length === 0) return [];
-      // The label shows only the most expensive line. The totals include all lines.
-      const labelFor = (lines: readonly CostLine[]) =>
-        lines
-          .toSorted((left, right) => monthlyCost(right) - monthlyCost(left))
-          .slice(0, 1)
-          .map(amountText)
-          .join('') || 'none';
-      const sum = (lines: readonly CostLine[]) => lines.reduce((total, line) => total + monthlyCost(line), 0);
-      return [
-        {
-          what: `${groupTitle(group)}: ${labelFor(removed)} -> ${labelFor(added)}`,
-          before: sum(removed),
-          after: sum(added),
-        },
-      ];
+      const what = `${groupTitle(group)}: ${labelFor(removed)} -> ${labelFor(added)}`;
+      return [{ what, before: sum(removed), after: sum(added) }];
     })
-    .sort((left, right) => Math.abs(right.after - right.before) - Math.abs(left.after - left.before));
+    .sort((left, right) => sizeOfChange(right) - sizeOfChange(left));
+}
+
+/** The absolute difference. An unknown one ranks above all others. */
+export function sizeOfChange({ before, after }: Amounts): number {
+  return before === null || after === null ? Number.MAX_VALUE : Math.abs(after - before);
+}
+
+function isUnpriced(line: CostLine): boolean {
+  return line.price === UNKNOWN_PRICE;
+}
+
+function costsTheSame(line: CostLine, other: CostLine): boolean {
+  if (line.what !== other.what) return false;
+  if (isUnpriced(line)) return line.quantity === other.quantity;
+  return Math.abs(monthlyCost(other) - monthlyCost(line)) < TOLERANCE_DOLLARS;
+}
+
+function sum(lines: readonly CostLine[]): number | null {
+  return lines.some(isUnpriced) ? null : totalMonthlyCost(lines);
+}
+
+/** Names only the line without a price, or else the most expensive one. */
+function labelFor(lines: readonly CostLine[]): string {
+  const [mostExpensive] = lines.toSorted((left, right) => monthlyCost(right) - monthlyCost(left));
+  const line = lines.find(isUnpriced) ?? mostExpensive;
+  return line === undefined ? 'none' : amountText(line);
 }
 
 function amountText({ what, quantity, price: { per } }: CostLine): string {

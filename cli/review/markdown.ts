@@ -4,7 +4,7 @@ import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import { scriptLines, totalMinutes } from '../plan/step.ts';
-import type { CostChange } from './costs.ts';
+import { type Amounts, type CostChange, sizeOfChange } from './costs.ts';
 import { escapeMarkdown, escapeStrings, singleLine } from './escape.ts';
 import type { InstanceChange } from './instances.ts';
 import type { Interruption } from './interruptions.ts';
@@ -251,9 +251,7 @@ function commandText(command: string | undefined, steps: DeployPlan['steps']): s
 
 /** Repeats the totals at the top, because a long comment on a pull request loses its end. */
 function costSummary(costs: readonly CostChange[]): readonly string[] {
-  const totals = costs
-    .filter(({ items }) => items.length > 0)
-    .map(({ environment, before, after }) => `${environment} ${difference(before, after)}`);
+  const totals = costs.filter(hasTotal).map((cost) => `${cost.environment} ${difference(cost)}`);
   return totals.length === 0 ? [] : ['', `Change in monthly cost: ${totals.join(', ')}.`];
 }
 
@@ -263,24 +261,29 @@ function costTable(costs: readonly CostChange[]): readonly string[] {
   return ['| | before | after | change |', '|---|--:|--:|--:|', ...costs.flatMap(environmentRows)];
 }
 
-function environmentRows({ environment, before, after, items, unknown }: CostChange): readonly string[] {
+/** False if the environment could not be priced at all. */
+function hasTotal(cost: CostChange): boolean {
+  return cost.items.length > 0 || sizeOfChange(cost) > 0;
+}
+
+function environmentRows(cost: CostChange): readonly string[] {
+  const { environment, items, unknown } = cost;
   return [
-    ...(items.length === 0 ? [] : [row(`**${environment}**`, before, after)]),
-    ...items
-      .filter((item) => Math.abs(item.after - item.before) >= SHOWN_DOLLARS_MIN)
-      .map((item) => row(item.what, item.before, item.after)),
+    ...(hasTotal(cost) ? [row(`**${environment}**`, cost)] : []),
+    ...items.filter((item) => sizeOfChange(item) >= SHOWN_DOLLARS_MIN).map((item) => row(item.what, item)),
     ...(unknown === undefined ? [] : [`| ${environment}: ${unknown} | | | |`]),
   ];
 }
 
-function row(what: string, before: number, after: number): string {
-  return `| ${what} | ${dollars(before)} | ${dollars(after)} | ${difference(before, after)} |`;
+function row(what: string, amounts: Amounts): string {
+  return `| ${what} | ${dollars(amounts.before)} | ${dollars(amounts.after)} | ${difference(amounts)} |`;
 }
 
-function difference(before: number, after: number): string {
+function difference({ before, after }: Amounts): string {
+  if (before === null || after === null) return 'unknown';
   return `${after < before ? '-' : '+'}${dollars(Math.abs(after - before))}`;
 }
 
-function dollars(amount: number): string {
-  return `${amount.toLocaleString('en-US', { maximumFractionDigits: 0 })} $`;
+function dollars(amount: number | null): string {
+  return amount === null ? 'unknown' : `${amount.toLocaleString('en-US', { maximumFractionDigits: 0 })} $`;
 }
