@@ -5,14 +5,16 @@ import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import { scriptLines, totalMinutes } from '../plan/step.ts';
 import { type Amounts, type CostChange, sizeOfChange } from './costs.ts';
-import { escapeMarkdown, escapeStrings, singleLine } from './escape.ts';
+import { codeSpan, escapeMarkdown, escapeStrings, singleLine } from './escape.ts';
+import type { CodeRollout } from './images.ts';
 import type { InstanceChange } from './instances.ts';
 import type { Interruption } from './interruptions.ts';
 import type { LossLine } from './losses.ts';
 import type { PermissionChange } from './permissions.ts';
 import type { RefusedLine } from './refused.ts';
-import type { CodeRollout, DeployPlan, Review } from './review.ts';
+import type { DeployPlan, Review } from './review.ts';
 import type { SettingChange } from './settings.ts';
+import type { StackChange } from './stacks.ts';
 import { valueChange } from './value-change.ts';
 
 /** Lines beyond this limit are collapsed into a `<details>` block. */
@@ -28,6 +30,17 @@ const REPLACEMENT_TEXTS: Readonly<Record<InstanceChange['renewal'], string>> = {
   'raised by an operator': 'Start them with the `picl-idp` command below.',
   'next start': 'Running instances are unaffected; the change applies to the next launch.',
   'none needed': '',
+};
+
+const NEEDS_PATCH_TEXT =
+  'the existing images lack the change, but still count as current. Run `npx picl-idp release patch` to give them new content hashes, and commit its file with this change.';
+
+const STACK_CHANGE_TEXTS: Readonly<Record<StackChange['change'], string>> = {
+  new: 'New',
+  removed: 'Removed',
+  template: 'Changed template',
+  hashes: 'Only new hashes of the release and its images',
+  settings: 'Same template, but other stack settings',
 };
 
 /** Smaller changes (dollars per month) appear only in the total. */
@@ -50,6 +63,7 @@ export function reviewMarkdown(raw: Review): string {
     ['IAM permissions', diffBlock(permissions.map(permissionText))],
     ['Also changed', collapseOverflow(others.map(({ what, change, where }) => `- ${what} (${where}): ${change}`))],
     ['Monthly cost', costTable(costs)],
+    ['Changed stacks', stackTexts(raw.stacks)],
     ['How to deploy it', deployTexts(deploy)],
   ];
   return [
@@ -72,7 +86,8 @@ export function reviewMarkdown(raw: Review): string {
   ].join('\n');
 }
 
-function summaryEnding({ base, losses, interruptions }: Review): string {
+function summaryEnding({ base, losses, interruptions, programs }: Review): string {
+  const unpatched = programs?.needsPatch ?? [];
   const dataLosses = losses.filter(({ lost }) => lost !== undefined);
   const onlyExpires = dataLosses.every(({ fate }) => fate === 'has its retention reduced');
   const interrupted = [...new Set(interruptions.map(({ environment }) => environment))];
@@ -81,6 +96,9 @@ function summaryEnding({ base, losses, interruptions }: Review): string {
       ? []
       : [`**${onlyExpires ? 'Data or backups' : 'Stateful resources'} are permanently lost.**`]),
     ...(interrupted.length === 0 ? [] : [`**Service is interrupted in ${interrupted.join(' and ')}.**`]),
+    ...(unpatched.length === 0
+      ? []
+      : [`**The images of ${unpatched.join(' and ')} lack the change of their recipe.**`]),
     `Compared with \`${base.slice(0, 12)}\`.`,
   ].join(' ');
 }
@@ -90,8 +108,10 @@ function summaryLine(review: Review): string {
   const { isOfTemplates: hasTemplateChanges, refused, losses, deploy, programs: codeChange } = review;
   const isLossless = losses.every(({ lost }) => lost === undefined);
   const ending = summaryEnding(review);
-  if (!hasTemplateChanges && codeChange !== undefined)
-    return `The application code changes, but no template does. ${ending}`;
+  if (!hasTemplateChanges && codeChange !== undefined) {
+    const templates = review.stacks.length === 1 ? '1 template' : `${review.stacks.length} templates`;
+    return `The application code changes, which changes only hashes in ${templates}. ${ending}`;
+  }
   if (!hasTemplateChanges)
     return `No template changes${deploy.length === 0 ? '' : ', but an operator command is needed'}. ${ending}`;
   const blockedEnvironments = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
@@ -149,13 +169,16 @@ function interruptionText({ environment, what, effect }: Interruption): string {
 
 function codeChangeTexts(codeChange: CodeRollout | undefined): readonly string[] {
   if (codeChange === undefined) return [];
-  const { baked, unbaked, recorded } = codeChange;
+  const { unbaked, needsPatch } = codeChange;
+  const baked = codeChange.baked.filter((name) => !needsPatch.includes(name));
+  const recorded = codeChange.recorded.filter(({ environment }) => !needsPatch.includes(environment));
   const names = (environments: readonly string[]) => environments.join(' and ');
   return [
     codeChangeSummary(codeChange),
     ...(baked.length === 0 ? [] : [`  - ${names(baked)}: the deploy bakes new images and replaces the instances.`]),
     ...unbaked.map((name) => `  - ${name}: images are not baked yet; the bake will include this change.`),
     ...recorded.map(recordedText),
+    ...(needsPatch.length === 0 ? [] : [`  - ${names(needsPatch)}: ${NEEDS_PATCH_TEXT}`]),
   ];
 }
 
@@ -225,6 +248,13 @@ function collapseOverflow(
   const rest = lines.slice(LINES_MAX);
   const summary = `<details><summary>${rest.length} more</summary>`;
   return [...block(lines.slice(0, LINES_MAX)), '', summary, '', ...block(rest), '', '</details>'];
+}
+
+function stackTexts(stacks: readonly StackChange[]): readonly string[] {
+  return Object.entries(STACK_CHANGE_TEXTS).flatMap(([kind, text]) => {
+    const names = stacks.filter(({ change }) => change === kind).map(({ stack }) => codeSpan(stack));
+    return names.length === 0 ? [] : [`- ${text}: ${names.join(', ')}`];
+  });
 }
 
 function deployTexts(plans: readonly DeployPlan[]): readonly string[] {

@@ -1,15 +1,20 @@
 /** Finds changes to the application code for `npm run review`. Templates show such changes only as a different hash. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
+import { IMAGE_PATCH_FILE, readImagePatch } from '../../regions/image-patch.ts';
 import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-settings.ts';
+import { synthesizeCommit } from '../guard/stale-base.ts';
+import { currentContentHashes } from '../images/current-images.ts';
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
 import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { loadEnvironments } from '../project/environments.ts';
-import { changedFiles } from '../project/git.ts';
+import { changedFiles, tryGit } from '../project/git.ts';
 import { installedReleaseSnapshot, LOG_SCHEMA_FILES, releaseSnapshotAt } from '../project/release-snapshot.ts';
 import { findDependentProject } from '../project/root.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
+import { resourcesOf } from '../topology/assembly.ts';
 import { DEPLOY_POLICY_FILES } from '../topology/stores.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
 
@@ -33,6 +38,8 @@ export interface SourceChanges {
   readonly lags: ReadonlyMap<string, ReleaseLag>;
   /** The state of each environment that uses recorded images. */
   readonly recorded: ReadonlyMap<string, RecordedState>;
+  /** Whether an image that a deploy builds keeps the base commit's content hash. The first call may take seconds. */
+  readonly keepsContentHash: (kind: ImageKind) => boolean;
 }
 
 export interface CodeChanges {
@@ -49,16 +56,35 @@ export function readSourceChanges(
   folder: string,
 ): SourceChanges {
   const environments = loadEnvironments();
+  let keptKinds: readonly ImageKind[] | undefined;
   return {
     ...(findDependentProject(folder) === undefined ? changesOfClone(base, folder) : changesOfPackage(base, folder)),
     releases: { before: releasesAt(base, folder), after: releasesInWorkingTree(folder) },
     operatorSettings: { before: baseOperatorSettings, after: operatorSettingsOf(environments.environments) },
     lags: readLags(environments, folder),
     recorded: readRecordedStates(environments, folder),
+    keepsContentHash: (kind) => {
+      keptKinds ??= kindsWithSameHash(base, folder);
+      return keptKinds.includes(kind);
+    },
   };
 }
 
-type CodeAndPolicyChanges = Omit<SourceChanges, 'releases' | 'operatorSettings' | 'lags' | 'recorded'>;
+/** Snapshots mask the hashes, so this synthesizes the base. If that fails, it assumes that no hash has changed. */
+function kindsWithSameHash(base: string, folder: string): readonly ImageKind[] {
+  const basePatch = JSON.parse(tryGit(folder, 'show', `${base}:./${IMAGE_PATCH_FILE}`) ?? '{}');
+  if (basePatch.requestedAt !== readImagePatch(folder)?.requestedAt) return [];
+  const baseStacks = synthesizeCommit(base, folder);
+  if (baseStacks === undefined) return IMAGE_KINDS;
+  const baseRecipes = resourcesOf(baseStacks, 'AWS::ImageBuilder::ImageRecipe').map(({ resource }) => resource);
+  const hashes = currentContentHashes(folder);
+  return IMAGE_KINDS.filter((kind) => JSON.stringify(baseRecipes).includes(hashes[kind]));
+}
+
+type CodeAndPolicyChanges = Pick<
+  SourceChanges,
+  'programs' | 'isDeployPolicyChanged' | 'isMysqlPolicyChanged' | 'isLogSchemaChanged'
+>;
 
 function changesOfClone(base: string, folder: string): CodeAndPolicyChanges {
   return {

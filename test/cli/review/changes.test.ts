@@ -159,7 +159,13 @@ test('reports a changed setting by name', () => {
   );
   const sections = sectionsOf(reviewText(PROD, after));
   expect(sections['Instance settings']).toEqual(['- keysigner: KEYSIGNER_PORT 8443 -> 8444 (prod, us-east-1)']);
-  expect(Object.keys(sections)).toEqual(['verdict', 'Instances', 'Instance settings', 'How to deploy it']);
+  expect(Object.keys(sections)).toEqual([
+    'verdict',
+    'Instances',
+    'Instance settings',
+    'Changed stacks',
+    'How to deploy it',
+  ]);
 });
 
 test('reports a new OAuth client', () => {
