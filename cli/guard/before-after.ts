@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type AssembledStack,
+  isOwnStack,
   isRetained,
   keyOf,
   type Properties,
@@ -54,6 +55,9 @@ export function reconstructBaseStacks(
   recordedSettings: ReadonlyMap<string, StackSettings> = new Map(),
 ): readonly AssembledStack[] {
   const parsedStacks = [...templates].map(([name, template]) => {
+    const current = after.find((stack) => stack.name === name);
+    if (current !== undefined)
+      return { name, template, region: current.region, layer: current.layer, environment: current.environment };
     const [, namePrefix = name, region = '', layer] = STACK_NAME.exec(name) ?? [];
     return { name, template, region, layer, environment: layer === undefined ? undefined : namePrefix };
   });
@@ -110,9 +114,9 @@ export function pairResources({ before, after }: BeforeAfter, ...types: readonly
   });
 }
 
-/** Returns a stack's environment, or `releases` for the shared image-baking stacks. */
-export function environmentOf({ environment }: Pick<AssembledStack, 'environment'>): string {
-  return environment ?? RELEASES;
+/** Returns a stack's environment, `releases` for the shared image-baking stacks, or the name of any other stack. */
+export function environmentOf(stack: Pick<AssembledStack, 'name' | 'environment'>): string {
+  return stack.environment ?? (isOwnStack(stack) ? stack.name : RELEASES);
 }
 
 /** Filters both sides to one environment. @param name a result of `environmentOf`. */

@@ -26,7 +26,14 @@ import {
   stepsOfKind,
 } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
-import { type AssembledStack, accountAndRegionOf, keyOf, resourcesByKey, resourcesOf } from '../topology/assembly.ts';
+import {
+  type AssembledStack,
+  accountAndRegionOf,
+  isOwnStack,
+  keyOf,
+  resourcesByKey,
+  resourcesOf,
+} from '../topology/assembly.ts';
 import { DEPLOY_POLICY_FILES, deployPolicyFile, hasSyncNode, storeInUse, syncNodesIn } from '../topology/stores.ts';
 import { cassandraAmiReminderSteps } from './recorded-images.ts';
 import { refusalsIn } from './refused.ts';
@@ -49,6 +56,7 @@ export function deploySteps(name: string, context: DeployContext): readonly Step
   const { comparison, sources, base } = context;
   const stackSets = filterByEnvironment(comparison, name);
   const { before, after } = stackSets;
+  if ([...before, ...after].some(isOwnStack)) return [ownStackStep(name, stackSets)];
   if (after.length === 0) return removalSteps(name, before, base);
   if (name === RELEASES) return pipelineSteps(stackSets, context);
   // No delete commands are printed for these, because the stacks have the same names in both accounts.
@@ -192,6 +200,13 @@ function pipelineSteps({ before, after }: BeforeAfter, context: DeployContext): 
     manualStep('deploy the image pipelines', ['npx picl-idp release pipelines'], note),
     ...deletionSteps(before.filter((stack) => !after.some(({ name }) => name === stack.name))),
   ];
+}
+
+function ownStackStep(name: string, { after }: BeforeAfter): Step {
+  const note = `picl-idp does not manage ${name}`;
+  return after.length === 0
+    ? manualStep(`delete ${name}`, [], `${note}: delete it in CloudFormation`)
+    : manualStep(`deploy ${name}`, [`npx cdk deploy --exclusively ${name}`], note);
 }
 
 /** Steps for an environment that was removed from the app. Only the base commit still describes its resources. */

@@ -68,7 +68,7 @@ const STACK_TYPE = 'aws:cloudformation:stack';
 
 const stackArtifact = z.object({
   type: z.literal(STACK_TYPE),
-  environment: z.string().regex(/^aws:\/\/\d{12}\/[a-z0-9-]+$/),
+  environment: z.string().regex(/^aws:\/\/\d{12}\/[a-z0-9-]+$/, 'the stack needs an env with an account and a region'),
   dependencies: z.array(z.string()).default([]),
   properties: z.object({
     templateFile: z.string(),
@@ -231,6 +231,11 @@ export function parseStackName(name: string, region: string): Pick<AssembledStac
   const infixIndex = name.indexOf(regionInfix);
   if (infixIndex <= 0) return { environment: undefined, layer: undefined };
   return { environment: name.slice(0, infixIndex), layer: name.slice(infixIndex + regionInfix.length) };
+}
+
+/** Whether a clone's app adds the stack beside those of the environments and the `release-*` stacks. */
+export function isOwnStack({ name, environment }: Pick<AssembledStack, 'name' | 'environment'>): boolean {
+  return environment === undefined && !/^release-[a-z]{2}(-[a-z]+)+-\d$/.test(name);
 }
 
 function bootstrapRequirement({
