@@ -69,14 +69,13 @@ export async function checkCertificate(client: AccountsClient, { sessionToken, u
   if (!principal?.email?.startsWith(`${uid}@`)) throw new Error(`${subject} is for another user`);
 }
 
-/** Sends the requests of the page that follows a sign-in. */
+/** Sends those requests of the page after a sign-in that need no storage node. */
 export async function checkAccountPage(client: AccountsClient, { sessionToken }: Session): Promise<void> {
   if (!(await client.emailStatus(sessionToken)).verified)
     throw new Error('GET /v1/recovery_email/status returned 200, but the account is not verified');
   await client.attachedClients(sessionToken);
   await client.devices(sessionToken);
   await client.securityStatus(sessionToken);
-  await client.syncData(sessionToken);
 }
 
 export async function checkProfile(

@@ -83,15 +83,15 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   await check('certificate', () => checkCertificate(client, session()));
   const oauth = await check('OAuth token', () => client.accessToken(session().sessionToken, FIREFOX_SYNC));
   await check('profile', () => checkProfile(target, client, session()));
-  const withPeer = await check('devices', async () => {
+  const accountWithDevice = await check('devices', async () => {
     const { sessionToken } = session();
     const { id } = await registerDevice(hawkSession(target, sessionToken), 'desktop');
     return { password: account().user.password, peer: { id, sessionToken } };
   });
   await check('account page', () => checkAccountPage(client, session()));
-  await check('desktop with Hawk', () => checkDesktop(target, withPeer(), hawkSession));
-  await check('desktop with Bearer tokens', () => checkDesktop(target, withPeer(), bearerSession));
-  await check('phone', () => checkPhone(target, withPeer()));
+  await check('desktop with Hawk', () => checkDesktop(target, accountWithDevice(), hawkSession));
+  await check('desktop with Bearer tokens', () => checkDesktop(target, accountWithDevice(), bearerSession));
+  await check('phone', () => checkPhone(target, accountWithDevice()));
   const syncToken = await check('Sync token', async () => {
     const accessToken = oauth().access_token;
     const keyId = await readSyncKeyId(client, session(), keys().kB);
@@ -99,7 +99,11 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   });
   const storage = () => connectToStorage(target, syncToken());
   await check('first sync', () => checkFirstSync(storage()));
-  await check('Sync record', () => checkSyncRecord(storage()));
+  await check('Sync record', async () => {
+    await checkSyncRecord(storage());
+    // The account page asks for the usage. That fails while a deploy is still creating the node, so it is skipped then.
+    await client.syncData(session().sessionToken);
+  });
   await check('Sync uploads', () => checkSyncUploads(storage()));
   await check('delete account', async () => {
     await client.destroyAccount(account().user);

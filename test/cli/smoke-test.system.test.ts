@@ -204,7 +204,8 @@ test("it sends a batch, and each kind of request in today's traffic except sign-
   expect(Object.keys(MIXES.today.requests).filter((kind) => !isSent(kind))).toEqual(['sign-up']);
 });
 
-test('storage is skipped on an external node', async () => {
+test('storage is skipped on an external node, even if the usage cannot be read', async () => {
+  faults = { '/v1/account/sync_data': [503, ''] };
   const skipped = { verdict: 'skipped', detail: `the account was assigned to the external node ${url}` };
   expect(notPassed(await run({}, 'https://us-east-1.sync.example.org'))).toEqual([
     { name: 'first sync', ...skipped },
