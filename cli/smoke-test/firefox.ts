@@ -11,18 +11,23 @@ import { bearerSession, hawkSession, type Send, type SessionScheme, withToken } 
 const SIGN_IN_SCOPE = `${FIREFOX_SYNC.scope} profile`;
 const SYNC_TOKEN_TTL_SECONDS = 21_600;
 
-export interface TestAccount {
+export interface AccountWithDevice {
   readonly password: string;
   /** A device that is signed in already. */
   readonly peer: { readonly id: string; readonly sessionToken: string };
 }
 
-export async function checkDesktop(target: SmokeTarget, account: TestAccount, scheme: SessionScheme): Promise<void> {
+export async function checkDesktop(
+  target: SmokeTarget,
+  account: AccountWithDevice,
+  scheme: SessionScheme,
+): Promise<void> {
   const { clientId, scope } = FIREFOX_SYNC;
   const { session, refreshToken } = await signIn(target, account, { clientId, scheme });
   const send = scheme(target, session.sessionToken);
   // A desktop uses only its session. It stores no keys unless this request succeeds.
   await withToken(target)('/v1/oauth/destroy', { client_id: clientId, token: refreshToken });
+  await expectRevoked(target, refreshToken);
   const grant = { client_id: clientId, grant_type: 'fxa-credentials', scope, ttl: SYNC_TOKEN_TTL_SECONDS };
   readToken(await send('/v1/oauth/token', grant), 'access_token');
   await checkSession(send, session);
@@ -39,14 +44,12 @@ export async function checkDesktop(target: SmokeTarget, account: TestAccount, sc
 }
 
 /** After its sign-in, a phone authenticates with its refresh token. */
-export async function checkPhone(target: SmokeTarget, account: TestAccount): Promise<void> {
+export async function checkPhone(target: SmokeTarget, account: AccountWithDevice): Promise<void> {
   const { clientId } = ANDROID;
   const { refreshToken } = await signIn(target, account, { clientId, scheme: bearerSession });
   await refresh(target, refreshToken, ANDROID);
-  const anonymous = withToken(target);
-  const isActive = async () =>
-    Object(await anonymous('/v1/introspect', { token_type_hint: 'refresh_token', token: refreshToken })).active;
-  if ((await isActive()) !== true) throw new Error('POST /v1/introspect returned 200, but a new token is not active');
+  if ((await readActive(target, refreshToken)) !== true)
+    throw new Error('POST /v1/introspect returned 200, but a new token is not active');
 
   const phone = await registerDevice(withToken(target, refreshToken), 'mobile');
   const peer = { id: account.peer.id, send: hawkSession(target, account.peer.sessionToken) };
@@ -54,16 +57,25 @@ export async function checkPhone(target: SmokeTarget, account: TestAccount): Pro
   await sendTab({ from: peer, to: phone });
 
   await phone.send('/v1/account/device/destroy', { id: phone.id });
-  await anonymous('/v1/destroy', { refresh_token: refreshToken });
+  await withToken(target)('/v1/destroy', { refresh_token: refreshToken });
   await expectSignedOut(phone, peer);
+  await expectRevoked(target, refreshToken);
+}
+
+/** Returns the `active` field of a refresh token's introspection. */
+async function readActive(target: SmokeTarget, token: string): Promise<unknown> {
+  return Object(await withToken(target)('/v1/introspect', { token_type_hint: 'refresh_token', token })).active;
+}
+
+function expectRevoked(target: SmokeTarget, refreshToken: string): Promise<void> {
   const failure = 'POST /v1/introspect returned 200, but a revoked token is still active';
-  await expectSoon(async () => (await isActive()) === false, failure);
+  return expectSoon(async () => (await readActive(target, refreshToken)) === false, failure);
 }
 
 /** The sign-in page gets a session and a code, which the browser redeems for the keys that the page has encrypted. */
 async function signIn(
   target: SmokeTarget,
-  { password }: TestAccount,
+  { password }: AccountWithDevice,
   { clientId, scheme }: { readonly clientId: string; readonly scheme: SessionScheme },
 ): Promise<{ readonly session: Session; readonly refreshToken: string }> {
   const session = await clientOf(target).login({ email: target.email, password });

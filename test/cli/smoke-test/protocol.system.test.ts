@@ -128,6 +128,7 @@ test('it fails if a current ETag is ignored', async () => {
 
 test.each([
   ['/v1/account/devices/invoke_command', 'not the tab that was sent'],
+  ['/v1/oauth/destroy', 'a revoked token is still active'],
   ['/v1/session/destroy', 'still lists a device that has signed out'],
 ])('it fails if %s returns 200 and does nothing', async (path, detail) => {
   const checks = await run(async (url, init) =>
