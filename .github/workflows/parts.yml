@@ -31,7 +31,7 @@ defaults:
 jobs:
   select:
     # Without the opt-in, the weekly run shows as skipped instead of passing with no test.
-    if: github.event_name != 'schedule' || github.event.repository.visibility == 'public' || vars.LONG_TESTS != ''
+    if: github.event_name != 'schedule' || github.event.repository.visibility == 'public' || vars.LONG_TESTS == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
