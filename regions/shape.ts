@@ -99,7 +99,7 @@ const sync = z.strictObject({
   quotaMiB: integerBetween(1, 1_000_000).optional(),
   /**
    * The number of requests that one IP address may send to the node in five minutes before it gets 503. The dbwriters'
-   * API is exempt.
+   * API is exempt. A deploy's checks need at least 500.
    * @default - the node has no web ACL
    */
   requestsPerAddressMax: integerBetween(100, 2_000_000).optional(),
@@ -221,7 +221,10 @@ export const twoRegions = z.strictObject({
       machinesMax: integerBetween(1, 50),
     })
     .optional(),
-  /** The number of requests that one IP address may send in five minutes before the firewall blocks it. */
+  /**
+   * The number of requests that one IP address may send in five minutes before the firewall blocks it. A deploy's
+   * checks need at least 500.
+   */
   requestsPerAddressMax: integerBetween(100, 2_000_000),
 });
 
