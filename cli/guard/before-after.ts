@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type AssembledStack,
-  isOwnStack,
+  isAddedStack,
   isRetained,
   keyOf,
   type Properties,
@@ -116,7 +116,12 @@ export function pairResources({ before, after }: BeforeAfter, ...types: readonly
 
 /** Returns a stack's environment, `releases` for the shared image-baking stacks, or the name of any other stack. */
 export function environmentOf(stack: Pick<AssembledStack, 'name' | 'environment'>): string {
-  return stack.environment ?? (isOwnStack(stack) ? stack.name : RELEASES);
+  return stack.environment ?? (isAddedStack(stack) ? stack.name : RELEASES);
+}
+
+/** Lists the environments of the working tree. */
+export function environmentNames({ after }: BeforeAfter): readonly string[] {
+  return [...new Set(after.flatMap(({ environment }) => environment ?? []))];
 }
 
 /** Filters both sides to one environment. @param name a result of `environmentOf`. */

@@ -29,7 +29,7 @@ import { storesIn } from '../plan/store-steps.ts';
 import {
   type AssembledStack,
   accountAndRegionOf,
-  isOwnStack,
+  isAddedStack,
   keyOf,
   resourcesByKey,
   resourcesOf,
@@ -56,7 +56,7 @@ export function deploySteps(name: string, context: DeployContext): readonly Step
   const { comparison, sources, base } = context;
   const stackSets = filterByEnvironment(comparison, name);
   const { before, after } = stackSets;
-  if ([...before, ...after].some(isOwnStack)) return [ownStackStep(name, stackSets)];
+  if ([...before, ...after].some(isAddedStack)) return [addedStackStep(name, stackSets)];
   if (after.length === 0) return removalSteps(name, before, base);
   if (name === RELEASES) return pipelineSteps(stackSets, context);
   // No delete commands are printed for these, because the stacks have the same names in both accounts.
@@ -202,7 +202,7 @@ function pipelineSteps({ before, after }: BeforeAfter, context: DeployContext): 
   ];
 }
 
-function ownStackStep(name: string, { after }: BeforeAfter): Step {
+function addedStackStep(name: string, { after }: BeforeAfter): Step {
   const note = `picl-idp does not manage ${name}`;
   return after.length === 0
     ? manualStep(`delete ${name}`, [], `${note}: delete it in CloudFormation`)

@@ -3,7 +3,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { IMAGE_TAG } from '../../lib/image/image-names.ts';
 import { IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
-import { type BeforeAfter, filterByEnvironment, pairResources, RELEASES } from '../guard/before-after.ts';
+import {
+  type BeforeAfter,
+  environmentNames,
+  filterByEnvironment,
+  pairResources,
+  RELEASES,
+} from '../guard/before-after.ts';
 import type { ReleaseLag } from '../images/release-lag.ts';
 import { hasPlaceholderAmi, imagesIn } from '../plan/images.ts';
 import { asObject, keyOf, objectsIn, type Properties, referredId } from '../topology/assembly.ts';
@@ -73,10 +79,6 @@ function imageChangeOf(name: string, stackSets: BeforeAfter, sources: SourceChan
 export function rehashedKinds(stackSets: BeforeAfter, sources: SourceChanges): readonly ImageKind[] {
   if (hasChangedCode(sources)) return IMAGE_KINDS;
   return changedRecipes(stackSets).filter((kind) => !sources.keepsContentHash(kind));
-}
-
-export function environmentNames({ after }: BeforeAfter): readonly string[] {
-  return [...new Set(after.flatMap(({ environment }) => environment ?? []))];
 }
 
 function hasChangedCode({ programs }: SourceChanges): boolean {

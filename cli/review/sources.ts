@@ -5,7 +5,6 @@ import { IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { IMAGE_PATCH_FILE, readImagePatch } from '../../regions/image-patch.ts';
 import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-settings.ts';
-import { synthesizeCommit } from '../guard/stale-base.ts';
 import { currentContentHashes } from '../images/current-images.ts';
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
 import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
@@ -16,6 +15,7 @@ import { findDependentProject } from '../project/root.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { DEPLOY_POLICY_FILES } from '../topology/stores.ts';
+import { synthesizeCommit } from '../topology/synthesize-commit.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
 
 export interface SourceChanges {

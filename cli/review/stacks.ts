@@ -18,7 +18,7 @@ export interface StackChange {
   readonly change: 'new' | 'removed' | 'template' | 'hashes' | 'settings';
 }
 
-export function changedStacks(stackSets: BeforeAfter, sources: SourceChanges): readonly StackChange[] {
+export function listStackChanges(stackSets: BeforeAfter, sources: SourceChanges): readonly StackChange[] {
   const environments = new Set([...stackSets.after, ...stackSets.before].map(environmentOf));
   return [...environments].flatMap((name) => changesIn(filterByEnvironment(stackSets, name), sources));
 }

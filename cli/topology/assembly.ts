@@ -234,7 +234,7 @@ export function parseStackName(name: string, region: string): Pick<AssembledStac
 }
 
 /** Whether a clone's app adds the stack beside those of the environments and the `release-*` stacks. */
-export function isOwnStack({ name, environment }: Pick<AssembledStack, 'name' | 'environment'>): boolean {
+export function isAddedStack({ name, environment }: Pick<AssembledStack, 'name' | 'environment'>): boolean {
   return environment === undefined && !/^release-[a-z]{2}(-[a-z]+)+-\d$/.test(name);
 }
 
