@@ -12,7 +12,7 @@ import { releaseText, SETTINGS_SNAPSHOT } from './project/recorded-images.ts';
 import { installedReleaseSnapshot, RELEASE_SNAPSHOT } from './project/release-snapshot.ts';
 import { reportConfigErrors } from './project/report-errors.ts';
 import { findDependentProject } from './project/root.ts';
-import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
+import { synthesizeWithAddedStacks } from './topology/synthesize-now.ts';
 
 export const program = new Command('picl-idp snapshots')
   .description(
@@ -49,7 +49,7 @@ function changeLabel(oldText: string | undefined, text: string | undefined): str
 
 /** @returns the text of each file, by its path in the project. */
 function currentSnapshots(): ReadonlyMap<string, string> {
-  const templates = [...createSnapshots(synthesizeWorkingTree())];
+  const templates = [...createSnapshots(synthesizeWithAddedStacks())];
   const files = new Map(templates.map(([path, text]) => [`${SNAPSHOTS}/${path}`, text]));
   files.set(`${SNAPSHOTS}/${OPERATOR_SETTINGS_FILE}`, operatorSettingsText(loadEnvironments().environments));
   files.set(SETTINGS_SNAPSHOT, releaseText(RELEASE_OF_SOURCES));

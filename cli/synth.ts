@@ -59,11 +59,11 @@ function validateOutputFolder(folder: string): string {
 function writeAssembly(output: string, skipped: readonly string[]): boolean {
   try {
     return replaceAssembly(output, (folder) => {
-      const { stacks, messages } = synthesizeInto(process.cwd(), folder);
+      const { assembly, messages } = synthesizeInto(process.cwd(), folder);
       process.stderr.write(messages);
-      const violations = stacks && explainViolations(stacks, { skipped });
+      const violations = assembly && explainViolations(assembly.stacks, { skipped });
       if (violations !== undefined) process.stderr.write(`${violations}\n`);
-      const isValid = stacks !== undefined && violations === undefined;
+      const isValid = assembly !== undefined && violations === undefined;
       if (!isValid) process.exitCode = 1;
       return isValid;
     });

@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/cli/options.ts';
 import { explain } from '../app/platform/explain.ts';
 import { assemblyOption, type TemplatesOptions } from '../cli/project/options.ts';
-import { accountAndRegionOf, readAssembly, stacksOf } from '../cli/topology/assembly.ts';
+import { accountAndRegionOf, isReleaseStack, readAssembly, stacksOf } from '../cli/topology/assembly.ts';
 import { loadEnvironment } from '../regions/environments.ts';
 import { startMoto } from './moto/moto.ts';
 import { reportJson, reportLines, trialPassed } from './trial/report.ts';
@@ -36,9 +36,7 @@ await new Command('npm run trial --')
 async function trialDeploy(environment: string, { assembly, json }: TemplatesOptions): Promise<number> {
   const allStacks = readAssembly(assembly);
   const stacks =
-    environment === RELEASE_ENVIRONMENT
-      ? allStacks.filter((stack) => stack.environment === undefined)
-      : stacksOf(allStacks, environment);
+    environment === RELEASE_ENVIRONMENT ? allStacks.filter(isReleaseStack) : stacksOf(allStacks, environment);
   const zones = environment === RELEASE_ENVIRONMENT ? [] : [loadEnvironment(environment).publicZone];
   const moto = await startMoto({ accountId: accountAndRegionOf(stacks).account, managedPolicies: true });
   try {

@@ -7,7 +7,7 @@ import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import { neededBakes } from '../images/needed.ts';
 import { loadEnvironment } from '../project/environments.ts';
 import { exitOnError, reportConfigErrors } from '../project/report-errors.ts';
-import { stacksOf } from '../topology/assembly.ts';
+import { isReleaseStack, stacksOf } from '../topology/assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { boundaryFiles } from './boundary.ts';
 import { deployPolicyFiles } from './deploy-policy.ts';
@@ -45,9 +45,7 @@ async function uploadPolicies(name: string, json: boolean): Promise<void> {
   // The policies must cover the templates as they will be after the bake.
   const allStacks = synthesizeWorkingTree({ [BEFORE_BAKE_VARIABLE]: bakesService ? 'service' : '' });
   // `release pipelines` may deploy these although no bake is due.
-  const pipelineStacks = allStacks.filter(
-    (stack) => stack.environment === undefined && stack.account === environment.account,
-  );
+  const pipelineStacks = allStacks.filter((stack) => isReleaseStack(stack) && stack.account === environment.account);
   const setup = await readAccountSetup([...stacksOf(allStacks, name), ...pipelineStacks], allStacks);
   await applyDeployPolicy(setup);
   await applyBoundaryPolicy(setup);

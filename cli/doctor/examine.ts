@@ -6,7 +6,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { requireAccount, WrongAccount } from '../aws/account.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
 import type { TemplatesOptions } from '../project/options.ts';
-import { readAssembly, stacksOf } from '../topology/assembly.ts';
+import { isReleaseStack, readAssembly, stacksOf } from '../topology/assembly.ts';
 import { boundaryCheck, secretPoliciesCheck } from './access-control.ts';
 import { accountPlanCheck, budgetsCheck, ebsKeyCheck } from './account-settings.ts';
 import { alarmsCheck } from './alarms.ts';
@@ -133,9 +133,7 @@ export async function examine(
   }
   const allStacks = readAssembly(assembly);
   const stacks = stacksOf(allStacks, environment.name);
-  const releaseStacks = allStacks.filter(
-    (stack) => stack.environment === undefined && stack.account === environment.account,
-  );
+  const releaseStacks = allStacks.filter((stack) => isReleaseStack(stack) && stack.account === environment.account);
   const checks = prerequisites ? Object.values(PREREQUISITE_CHECKS) : CHECKS;
   const findings = await runChecks({ environment, stacks, releaseStacks, fix, contact, ...resolvers }, checks);
   return printFindings(environment.name, findings, { json, output });

@@ -10,6 +10,7 @@ import {
   isRetained,
   keyOf,
   type Properties,
+  parseStackName,
   type Resource,
   resourcesByKey,
   resourcesOf,
@@ -38,7 +39,7 @@ export interface ResourcePair extends StackResource {
  * environment.
  */
 export const RELEASES = 'releases';
-const STACK_NAME = /^([a-z0-9]+)-([a-z]{2}(?:-[a-z]+)+-\d)(?:-(.+))?$/;
+const STACK_NAME = /^[a-z0-9]+-([a-z]{2}(?:-[a-z]+)+-\d)(?:-.+)?$/;
 const ACCOUNT_IN_ARN = /\barn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:(\d{12}):/g;
 const NO_ACCOUNT = '000000000000';
 
@@ -54,12 +55,13 @@ export function reconstructBaseStacks(
   after: readonly AssembledStack[],
   recordedSettings: ReadonlyMap<string, StackSettings> = new Map(),
 ): readonly AssembledStack[] {
+  const allTags = [...recordedSettings.values()].map(({ tags }) => tags);
   const parsedStacks = [...templates].map(([name, template]) => {
     const current = after.find((stack) => stack.name === name);
     if (current !== undefined)
       return { name, template, region: current.region, layer: current.layer, environment: current.environment };
-    const [, namePrefix = name, region = '', layer] = STACK_NAME.exec(name) ?? [];
-    return { name, template, region, layer, environment: layer === undefined ? undefined : namePrefix };
+    const [, region = ''] = STACK_NAME.exec(name) ?? [];
+    return { name, template, region, ...parseStackName(name, region, allTags) };
   });
   return [...Map.groupBy(parsedStacks, environmentOf)].flatMap(([environment, environmentStacks]) => {
     const environmentTemplates = environmentStacks.map(({ template }) => template);

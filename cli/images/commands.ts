@@ -86,7 +86,7 @@ async function deployPipelines(root: string, regions: readonly string[] | undefi
   try {
     printLine('synthesizing the templates');
     const synthesis = synthesizeInto(root, assembly, { [BEFORE_BAKE_VARIABLE]: 'all' });
-    if (synthesis.stacks === undefined)
+    if (synthesis.assembly === undefined)
       throw new Error(`the templates could not be synthesized:\n${synthesis.messages}`);
     const stacks = locations.map(({ region }) => `release-${region}`);
     // Without `--tags`, the tags in `cdk.json` would replace those of the stacks.

@@ -204,9 +204,11 @@ function pipelineSteps({ before, after }: BeforeAfter, context: DeployContext): 
 
 function addedStackStep(name: string, { after }: BeforeAfter): Step {
   const note = `picl-idp does not manage ${name}`;
-  return after.length === 0
-    ? manualStep(`delete ${name}`, [], `${note}: delete it in CloudFormation`)
-    : manualStep(`deploy ${name}`, [`npx cdk deploy --exclusively ${name}`], note);
+  const [stack] = after;
+  if (stack === undefined) return manualStep(`delete ${name}`, [], `${note}: delete it in CloudFormation`);
+  // Unlike a stack name, a construct id may contain any character.
+  const selector = (stack.displayName ?? name).replace(/[^\w/.-]/g, '\\$&');
+  return manualStep(`deploy ${name}`, [`npx cdk deploy --exclusively ${selector}`], note);
 }
 
 /** Steps for an environment that was removed from the app. Only the base commit still describes its resources. */

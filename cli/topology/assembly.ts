@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { STACK_LIST_FILE } from '../../lib/cdk/protocol.ts';
 import { BAKE_LOG_PREFIX } from '../../lib/image/image-names.ts';
+import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { explainDummyValues, missingLookupSchema } from './lookups.ts';
 
 /** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
@@ -33,7 +34,9 @@ export interface Template {
 
 export interface AssembledStack {
   readonly name: string;
-  /** Undefined for a stack that belongs to no environment, such as `release-us-east-1`. */
+  /** The construct path, by which the CDK CLI selects the stack. Set only if it differs from `name`. */
+  readonly displayName?: string;
+  /** Undefined for a release stack, such as `release-us-east-1`, and for an added stack. */
   readonly environment: string | undefined;
   /** The last part of the stack name, for example `data` in `prod-us-east-1-data`. */
   readonly layer: string | undefined;
@@ -51,6 +54,15 @@ export interface AssembledStack {
   readonly template: Template;
 }
 
+export interface Assembly {
+  /** The stacks of the environments and the release stacks, in manifest order. */
+  readonly stacks: readonly AssembledStack[];
+  /** The other stacks of a clone's app. Those of a dependent project are not read. */
+  readonly addedStacks: readonly AssembledStack[];
+  /** The `Stage` constructs of a clone's app, whose stacks are not read. */
+  readonly stages: readonly string[];
+}
+
 /** A resource with its stack and its logical id. */
 export interface StackResource {
   readonly stack: AssembledStack;
@@ -65,9 +77,11 @@ export class AssemblyRefused extends Error {
 
 const MANIFEST = 'manifest.json';
 const STACK_TYPE = 'aws:cloudformation:stack';
+const STAGE_TYPE = 'cdk:cloud-assembly';
 
 const stackArtifact = z.object({
   type: z.literal(STACK_TYPE),
+  displayName: z.string().optional(),
   environment: z.string().regex(/^aws:\/\/\d{12}\/[a-z0-9-]+$/, 'the stack needs an env with an account and a region'),
   dependencies: z.array(z.string()).default([]),
   properties: z.object({
@@ -89,27 +103,38 @@ const templateSchema = z.looseObject({
 });
 
 /**
- * Reads the stacks of an assembly in manifest order, except those that a dependent project has added.
+ * Reads the stacks of the environments and the release stacks, in manifest order.
  * @param folder the output directory of `cdk synth`, for example `cdk.out`.
  * @throws AssemblyRefused if the assembly is missing or malformed, or if these stacks contain a lookup's dummy value.
  */
 export function readAssembly(folder: string): readonly AssembledStack[] {
+  return readWholeAssembly(folder).stacks;
+}
+
+/** Like `readAssembly`, but also returns what an adopter has added to a clone's app. */
+export function readWholeAssembly(folder: string): Assembly {
   const { artifacts, missing } = readJson(folder, MANIFEST, manifestSchema);
-  const ours = existsSync(join(folder, STACK_LIST_FILE))
+  const idsToRead = existsSync(join(folder, STACK_LIST_FILE))
     ? readJson(folder, STACK_LIST_FILE, z.array(z.string()))
     : Object.keys(artifacts);
-  const stacks = Object.entries(artifacts).filter(([id, { type }]) => type === STACK_TYPE && ours.includes(id));
-  const stackIds = new Set(stacks.map(([id]) => id));
-  const assembled = stacks.map(([id, artifact]) => {
-    const { environment, dependencies, properties } = validate(stackArtifact, artifact, `${id} in ${MANIFEST}`);
+  const idsOfType = (type: string) =>
+    Object.keys(artifacts).filter((id) => artifacts[id]?.type === type && idsToRead.includes(id));
+  const stackIds = idsOfType(STACK_TYPE);
+  const stackArtifacts = stackIds.map((id) => ({
+    id,
+    ...validate(stackArtifact, artifacts[id], `${id} in ${MANIFEST}`),
+  }));
+  const allTags = stackArtifacts.map(({ properties }) => properties.tags);
+  const assembled = stackArtifacts.map(({ id, displayName = id, environment, dependencies, properties }) => {
     const [, account = '', region = ''] = /^aws:\/\/(\d{12})\/(.+)$/.exec(environment) ?? [];
     const name = properties.stackName ?? id;
     return {
       name,
-      ...parseStackName(name, region),
+      ...(displayName === name ? {} : { displayName }),
+      ...parseStackName(name, region, allTags),
       account,
       region,
-      dependencies: dependencies.filter((dependency) => stackIds.has(dependency)),
+      dependencies: dependencies.filter((dependency) => stackIds.includes(dependency)),
       terminationProtection: properties.terminationProtection,
       tags: properties.tags,
       executionRoleArn: literalRoleArn(properties.cloudFormationExecutionRoleArn),
@@ -117,10 +142,15 @@ export function readAssembly(folder: string): readonly AssembledStack[] {
       template: readJson(folder, properties.templateFile, templateSchema) as unknown as Template,
     };
   });
-  const contents = new Map(assembled.map(({ name, template, tags }) => [name, [template, tags]]));
+  const stacks = assembled.filter((stack) => !isAddedStack(stack));
+  const contents = new Map(stacks.map(({ name, template, tags }) => [name, [template, tags]]));
   const dummyValues = explainDummyValues(missing, contents);
   if (dummyValues !== undefined) throw new AssemblyRefused(dummyValues);
-  return assembled;
+  return {
+    stacks,
+    addedStacks: assembled.filter(isAddedStack),
+    stages: idsOfType(STAGE_TYPE).map((id) => id.replace(/^assembly-/, '')),
+  };
 }
 
 /** Returns the stacks of one environment. @throws AssemblyRefused if there are none. */
@@ -225,17 +255,32 @@ export function tagOf({ Properties: properties }: Pick<Resource, 'Properties'>, 
   return typeof tag?.['Value'] === 'string' ? tag['Value'] : undefined;
 }
 
-/** Splits `<environment>-<region>-<layer>`; other names belong to no environment. */
-export function parseStackName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
+/**
+ * Splits `<environment>-<region>-<layer>`; other names belong to no environment.
+ * @param allTags the tags of all stacks of the app. If they name environments, no other prefix counts as one.
+ */
+export function parseStackName(
+  name: string,
+  region: string,
+  allTags: readonly AssembledStack['tags'][] = [],
+): Pick<AssembledStack, 'environment' | 'layer'> {
   const regionInfix = `-${region}-`;
   const infixIndex = name.indexOf(regionInfix);
-  if (infixIndex <= 0) return { environment: undefined, layer: undefined };
-  return { environment: name.slice(0, infixIndex), layer: name.slice(infixIndex + regionInfix.length) };
+  const environment = name.slice(0, infixIndex);
+  const tagged = allTags.flatMap((tags) => tags[ENVIRONMENT_TAG] ?? []);
+  const isEnvironment = infixIndex > 0 && (tagged.length === 0 || tagged.includes(environment));
+  if (!isEnvironment) return { environment: undefined, layer: undefined };
+  return { environment, layer: name.slice(infixIndex + regionInfix.length) };
 }
 
-/** Whether a clone's app adds the stack beside those of the environments and the `release-*` stacks. */
-export function isAddedStack({ name, environment }: Pick<AssembledStack, 'name' | 'environment'>): boolean {
-  return environment === undefined && !/^release-[a-z]{2}(-[a-z]+)+-\d$/.test(name);
+/** Whether this is a `release-<region>` stack, which holds the pipelines that bake recorded images. */
+export function isReleaseStack({ name }: Pick<AssembledStack, 'name'>): boolean {
+  return /^release-[a-z]{2}(-[a-z]+)+-\d$/.test(name);
+}
+
+/** Whether an adopter added the stack to a clone's app. Only snapshots, the review and the guard read such stacks. */
+export function isAddedStack(stack: Pick<AssembledStack, 'name' | 'environment'>): boolean {
+  return stack.environment === undefined && !isReleaseStack(stack);
 }
 
 function bootstrapRequirement({

@@ -8,13 +8,14 @@ import { createSnapshots, filesBelow, maskHashes, SNAPSHOTS } from '../../cli/gu
 import { releaseText, SETTINGS_SNAPSHOT } from '../../cli/project/recorded-images.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
-import { OTHER_RELEASE, projectStacks, sharedStacks } from '../support/topology/assembly.ts';
+import { OTHER_RELEASE, projectAssembly, sharedStacks } from '../support/topology/assembly.ts';
 
 const HASH = 'c0ffee'.repeat(11).slice(0, 64);
 
 describe('test/stacks/snapshots', () => {
+  const { stacks, addedStacks } = projectAssembly();
   // The app's output is the received value, so that a diff shows what is new with +.
-  const synthesized = createSnapshots(projectStacks());
+  const synthesized = createSnapshots([...stacks, ...addedStacks]);
 
   test('has exactly one file per stack: npm run snapshots updates them', () => {
     expect([...synthesized.keys(), OPERATOR_SETTINGS_FILE].sort()).toEqual(filesBelow(SNAPSHOTS));

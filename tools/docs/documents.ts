@@ -2,7 +2,7 @@
 
 import { boundaryFiles } from '../../cli/account-setup/boundary.ts';
 import { deployPolicyFiles } from '../../cli/account-setup/deploy-policy.ts';
-import { type AssembledStack, resourcesOf, stacksOf } from '../../cli/topology/assembly.ts';
+import { type AssembledStack, isReleaseStack, resourcesOf, stacksOf } from '../../cli/topology/assembly.ts';
 import { readTopology, type Topology } from '../../cli/topology/model.ts';
 import { storeInUse } from '../../cli/topology/stores.ts';
 import { topologyDiagram } from './diagram-svg.ts';
@@ -17,7 +17,7 @@ export async function generateDocuments(stacks: readonly AssembledStack[]): Prom
   const environments = Object.fromEntries(
     environmentNames(stacks).map((name) => [name, readTopology(stacksOf(stacks, name))]),
   );
-  const releases = readTopology(stacks.filter(({ environment }) => environment === undefined));
+  const releases = readTopology(stacks.filter(isReleaseStack));
   const [cassandra, mysql] = ['cassandra', 'mysql'].map((store) =>
     Object.values(environments).find((topology) => storeInUse(topology.stacks) === store),
   );

@@ -10,7 +10,7 @@ import {
   deployPolicyText,
 } from '../../../cli/account-setup/deploy-policy.ts';
 import { covers as isCurrent, mergeStatements } from '../../../cli/account-setup/policy-document.ts';
-import { resourcesOf } from '../../../cli/topology/assembly.ts';
+import { isReleaseStack, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { DEPLOY_POLICY_FILES } from '../../../cli/topology/stores.ts';
 import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';
@@ -39,7 +39,7 @@ test.each(Object.entries(files))(
 
 const ENVIRONMENTS = [...new Set(projectStacks().flatMap(({ environment }) => environment ?? []))];
 test.each(ENVIRONMENTS)('the upload for %s fits, with all image pipelines and the boundary requirement', (name) => {
-  const uploaded = projectStacks().filter(({ environment }) => environment === name || environment === undefined);
+  const uploaded = projectStacks().filter((stack) => stack.environment === name || isReleaseStack(stack));
   const document = deployPolicy(uploaded);
   const Statement = mergeStatements(document.Statement, boundaryRequirement('123456789012'));
   expect(JSON.stringify({ ...document, Statement }).length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX);

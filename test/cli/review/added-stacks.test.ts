@@ -3,14 +3,12 @@
 import { expect, test } from '@jest/globals';
 import { reconstructBaseStacks } from '../../../cli/guard/before-after.ts';
 import { asSnapshot, createSnapshots, parseSnapshots } from '../../../cli/guard/snapshot.ts';
-import type { AssembledStack } from '../../../cli/topology/assembly.ts';
+import { type AssembledStack, isReleaseStack } from '../../../cli/topology/assembly.ts';
 import { stackWith } from '../../support/stack-with.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { reviewText, sectionsOf } from './support/review-text.ts';
 
-const RELEASES = sharedStacks()
-  .filter(({ environment }) => environment === undefined)
-  .map(asSnapshot);
+const RELEASES = sharedStacks().filter(isReleaseStack).map(asSnapshot);
 
 /** Its account is not that of the release stacks, with which it must not be grouped. */
 function withAudit(...bucketIds: readonly string[]): readonly AssembledStack[] {
@@ -41,4 +39,19 @@ test('its removal is left to the operator', () => {
   const sections = review(withAudit('Logs'), RELEASES);
   expect(sections['Changed stacks']).toEqual(['- Removed: `Audit`']);
   expect(sections['How to deploy it']?.join('\n')).toContain('picl-idp does not manage Audit: delete it');
+});
+
+test('the CDK CLI gets its display name', () => {
+  const after = withAudit('Logs').map((stack) =>
+    isReleaseStack(stack) ? stack : { ...stack, displayName: 'Audit logs' },
+  );
+  expect(review(RELEASES, after)['How to deploy it']).toContain('npx cdk deploy --exclusively Audit\\ logs');
+});
+
+test("a removed stack that is named like an environment's is not taken for one", () => {
+  const kept = [stackWith('prod-us-east-1-logs', {}, { tags: { 'picl-idp:environment': 'prod' } })];
+  const alerts = stackWith('paging-us-east-1-alerts', {}, { environment: undefined, layer: undefined });
+  expect(review([...kept, alerts], kept)['How to deploy it']?.join('\n')).toContain(
+    'picl-idp does not manage paging-us-east-1-alerts',
+  );
 });

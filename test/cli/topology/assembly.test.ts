@@ -3,11 +3,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Tags } from 'aws-cdk-lib';
+import { Stack, Stage, Tags } from 'aws-cdk-lib';
 import { CfnSubnet, CfnVPC } from 'aws-cdk-lib/aws-ec2';
 import {
   type AssembledStack,
   readAssembly,
+  readWholeAssembly,
   referredId,
   resourcesOf,
   stacksOf,
@@ -56,6 +57,29 @@ test("parses a stack's environment, region and layer from its name", () =>
 
 test('a release stack belongs to no environment', () =>
   expect(named('release-us-east-1')).toMatchObject({ environment: undefined, layer: undefined, region: 'us-east-1' }));
+
+test("keeps what an adopter adds to a clone's app apart from the stacks that the commands manage", () => {
+  const { folder, remove } = writeAssembly('333333333333', {
+    'dev-us-east-1-box': (stack) => stack.addStackTag('picl-idp:environment', 'dev'),
+    'release-us-east-1': () => undefined,
+    'paging-us-east-1-alerts': ({ account, region }, app) => {
+      new Stack(app, 'Audit', { stackName: 'company-audit', env: { account, region } });
+      new Stack(new Stage(app, 'Reports'), 'Bucket');
+    },
+  });
+  try {
+    expect(readAssembly(folder).map(({ name }) => name)).toEqual(['dev-us-east-1-box', 'release-us-east-1']);
+    expect(readWholeAssembly(folder)).toMatchObject({
+      addedStacks: [
+        { name: 'paging-us-east-1-alerts', environment: undefined },
+        { name: 'company-audit', displayName: 'Audit' },
+      ],
+      stages: ['Reports'],
+    });
+  } finally {
+    remove();
+  }
+});
 
 test('finds resources by type, each with its stack', () => {
   const found = resourcesOf(stacks, 'AWS::EC2::VPC').map(({ stack, id, resource }) => [

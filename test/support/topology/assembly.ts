@@ -4,7 +4,13 @@ import { execFileSync } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
+import {
+  type AssembledStack,
+  type Assembly,
+  readAssembly,
+  readWholeAssembly,
+  stacksOf,
+} from '../../../cli/topology/assembly.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
 import { synthesizeInto, WITHOUT_VALIDATION } from '../../../cli/topology/synthesize-now.ts';
 
@@ -34,12 +40,17 @@ export function hardenedStacks(): readonly AssembledStack[] {
 
 /** Returns the stacks of the app in cdk.json. Use only for assertions that hold for any adopter's configuration. */
 export function projectStacks(): readonly AssembledStack[] {
+  return projectAssembly().stacks;
+}
+
+/** Like `projectStacks`, but with the stacks that an adopter has added. */
+export function projectAssembly(): Assembly {
   // The app may read any file, so its assembly is shared only within one test run.
-  const assembly = cached(`project-${process.env['PICL_IDP_TEST_RUN_ID'] ?? randomUUID()}`, (folder) => {
-    const { stacks, messages } = synthesizeInto(process.cwd(), folder, WITHOUT_VALIDATION);
-    if (stacks === undefined) throw new Error(`the app in cdk.json does not synthesize:\n${messages}`);
+  const output = cached(`project-${process.env['PICL_IDP_TEST_RUN_ID'] ?? randomUUID()}`, (folder) => {
+    const { assembly, messages } = synthesizeInto(process.cwd(), folder, WITHOUT_VALIDATION);
+    if (assembly === undefined) throw new Error(`the app in cdk.json does not synthesize:\n${messages}`);
   });
-  return readAssembly(assembly);
+  return readWholeAssembly(output);
 }
 
 /** Computed once per test file, because it reads about a thousand files. */
