@@ -77,6 +77,7 @@ describe('maskHashes', () => {
   test.each([
     ['an account', 'arn:aws:iam::333333333333:role/picl-idp-prod-service-333333333333'],
     ['a bucket named by an account', 'picl-idp-prod-logs-333333333333-us-east-1'],
+    ["a nested stack's template", `/cdk-piclidp-assets-111111111111-us-east-1/${HASH}.json`],
     ['an AMI', 'ami-00000000000000e02'],
     ['a logical id', 'NetworkringSlot0Subnet64B1E98E'],
     ['a hash of another length', `picl-idp-prod-service-${HASH.slice(0, 40)}`],
