@@ -29,8 +29,17 @@ interface AppResult {
   readonly messages: string;
 }
 
-/** Runs the `build` and `app` commands of the cdk.json in `root`. @param output the folder for the cloud assembly. */
-export function runApp(root: string, output: string, variables: NodeJS.ProcessEnv = {}): AppResult {
+/**
+ * Runs the `build` and `app` commands of the cdk.json in `root`.
+ * @param output the folder for the cloud assembly.
+ * @param extraContext overrides the project's context.
+ */
+export function runApp(
+  root: string,
+  output: string,
+  variables: NodeJS.ProcessEnv = {},
+  extraContext: Context = {},
+): AppResult {
   const settings = readOptionalJson(join(root, 'cdk.json'));
   const { app, build } = settings;
   if (typeof app !== 'string')
@@ -50,7 +59,7 @@ export function runApp(root: string, output: string, variables: NodeJS.ProcessEn
       // The CDK sorts tags and dependencies by the rules of the user's language, which would change the snapshots.
       LC_ALL: 'C',
       CDK_OUTDIR: resolve(output),
-      CDK_CONTEXT_JSON: JSON.stringify(contextOf(settings, cachedContext)),
+      CDK_CONTEXT_JSON: JSON.stringify({ ...contextOf(settings, cachedContext), ...extraContext }),
     },
   });
   if (error !== undefined) return { succeeded: false, messages: `"${command}" did not finish: ${error.message}\n` };

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { STACK_LIST_FILE } from '../../lib/cdk/protocol.ts';
 import { BAKE_LOG_PREFIX } from '../../lib/image/image-names.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
-import { explainDummyValues, missingLookupSchema } from './lookups.ts';
+import { explainDummyValues, hasAppDefault, type MissingLookup, missingLookupSchema } from './lookups.ts';
 
 /** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
 export type TemplateValue =
@@ -61,6 +61,8 @@ export interface Assembly {
   readonly addedStacks: readonly AssembledStack[];
   /** The `Stage` constructs of a clone's app, whose stacks are not read. */
   readonly stages: readonly string[];
+  /** Unresolved lookups whose default occurs in `stacks`. Only another run of the app tells whether by coincidence. */
+  readonly suspectLookups: readonly MissingLookup[];
 }
 
 /** A resource with its stack and its logical id. */
@@ -143,12 +145,17 @@ export function readWholeAssembly(folder: string): Assembly {
     };
   });
   const stacks = assembled.filter((stack) => !isAddedStack(stack));
-  const contents = new Map(stacks.map(({ name, template, tags }) => [name, [template, tags]]));
-  const dummyValues = explainDummyValues(missing, contents);
+  const dummyValues = explainDummyValues(
+    missing.filter((lookup) => !hasAppDefault(lookup)),
+    stacks,
+  );
   if (dummyValues !== undefined) throw new AssemblyRefused(dummyValues);
   return {
     stacks,
     addedStacks: assembled.filter(isAddedStack),
+    suspectLookups: missing.filter(
+      (lookup) => hasAppDefault(lookup) && explainDummyValues([lookup], stacks) !== undefined,
+    ),
     stages: idsOfType(STAGE_TYPE).map((id) => id.replace(/^assembly-/, '')),
   };
 }

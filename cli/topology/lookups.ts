@@ -13,6 +13,12 @@ export const missingLookupSchema = z.object({
 });
 export type MissingLookup = z.infer<typeof missingLookupSchema>;
 
+interface SearchedStack {
+  readonly name: string;
+  readonly template: unknown;
+  readonly tags: unknown;
+}
+
 /** The manifest lacks the dummy value of `Vpc.fromLookup`. These are the constants of aws-cdk-lib/aws-ec2. */
 const DUMMY_VPC = /\b(vpc-12345|[sp]-(12345|67890)|rtb-(12345|[56]7890)[sp]|dummy1[ab]|1\.2\.3\.4\/5)\b/;
 /** Parts of a dummy value that remain if the app cuts it, or if the CDK resolves a token in it. */
@@ -21,16 +27,28 @@ const DUMMY_PARTS = /dummy-value-for|DUMMY_ARN/g;
 const ORDINARY_FIELD = /^(\d+|dualstack)$/;
 
 /**
+ * Whether the app chose the dummy value, as in `valueFromLookup(stack, '/stage', 'prod')`. Such a value may occur in a
+ * template by coincidence.
+ */
+export function hasAppDefault({ provider, props: { dummyValue } }: MissingLookup): boolean {
+  return typeof dummyValue === 'string' && provider !== 'ami' && !dummyValue.startsWith('dummy-value-for-');
+}
+
+/** Replaces each dummy value with a marker that occurs in no template by coincidence. */
+export function withMarkers(lookups: readonly MissingLookup[]): readonly MissingLookup[] {
+  return lookups.map((lookup, index) => ({ ...lookup, props: { dummyValue: `unresolvedlookup${index}` } }));
+}
+
+/**
  * A lookup belongs to the stack that made it, but its value can reach any stack, so this searches for the values.
- * @param stacks what a deploy applies, by stack name.
  * @returns the error message, or undefined if no stack contains a dummy value.
  */
 export function explainDummyValues(
   lookups: readonly MissingLookup[],
-  stacks: ReadonlyMap<string, unknown>,
+  stacks: readonly SearchedStack[],
 ): string | undefined {
   if (lookups.length === 0) return undefined;
-  const texts = [...stacks].map(([name, stack]) => ({ name, text: asJson(stack) }));
+  const texts = stacks.map(({ name, template, tags }) => ({ name, text: asJson([template, tags]) }));
   const findings = lookups.flatMap((lookup) => {
     const patterns = lookup.provider === 'vpc-provider' ? [DUMMY_VPC] : dummyValuesOf(lookup).map(wholeWord);
     const [first, ...others] = texts.filter(({ text }) => patterns.some((pattern) => pattern.test(text)));
