@@ -28,6 +28,8 @@ export interface CodeRollout extends CodeChanges {
   readonly recorded: readonly ({ readonly environment: string; readonly needsBake: boolean } & Partial<ReleaseLag>)[];
   /** Environments whose images count as current although their recipe changed, as by an Aspect. */
   readonly needsPatch: readonly string[];
+  /** Environments whose recorded Cassandra image lacks a change of its recipe. No deploy bakes that image again. */
+  readonly needsCassandraBake: readonly string[];
 }
 
 /** These describe a recipe or component, and do not affect what its image contains. */
@@ -48,6 +50,7 @@ export function describeCodeChange(stackSets: BeforeAfter, sources: SourceChange
       ...sources.lags.get(environment),
     })),
     needsPatch: namesOf(({ needsPatch }) => needsPatch),
+    needsCassandraBake: namesOf(({ needsCassandraBake }) => needsCassandraBake === true),
   };
 }
 
@@ -56,6 +59,7 @@ interface ImageChange {
   /** The list of `CodeRollout` that has the environment. Undefined if the deploy replaces no instance. */
   readonly rollout: 'baked' | 'unbaked' | 'recorded' | undefined;
   readonly needsPatch: boolean;
+  readonly needsCassandraBake?: boolean;
 }
 
 function imageChangeOf(name: string, stackSets: BeforeAfter, sources: SourceChanges): ImageChange | undefined {
@@ -65,8 +69,15 @@ function imageChangeOf(name: string, stackSets: BeforeAfter, sources: SourceChan
   if (changedKinds.length === 0 && !hasChangedCode(sources)) return undefined;
   if (hasPlaceholderAmi(after)) return { name, rollout: 'unbaked', needsPatch: false };
   if (usesPrebuiltAmis) {
-    const wasBaked = imagesIn(after).some((image) => !imagesIn(before).includes(image));
-    return { name, rollout: 'recorded', needsPatch: changedKinds.length > 0 && !wasBaked && !needsBake(name, sources) };
+    const unbakedKinds = changedKinds.filter((kind) => !sources.newlyRecorded.includes(kind));
+    const bakesService = sources.recorded.get(name)?.bakes.some(({ kinds }) => kinds.includes('service')) ?? false;
+    const hasCassandraNodes = imagesIn(after.filter(({ layer }) => layer === 'data')).length > 0;
+    return {
+      name,
+      rollout: 'recorded',
+      needsPatch: unbakedKinds.includes('service') && !bakesService,
+      needsCassandraBake: unbakedKinds.includes('ring') && hasCassandraNodes,
+    };
   }
   const rehashed = rehashedKinds({ before, after }, sources);
   // A box refers to the image resource, which a changed recipe replaces. Clusters find their images by content hash.

@@ -35,6 +35,9 @@ const REPLACEMENT_TEXTS: Readonly<Record<InstanceChange['renewal'], string>> = {
 const NEEDS_PATCH_TEXT =
   'the existing images lack the change, but still count as current. Run `npx picl-idp release patch` to give them new content hashes, and commit its file with this change.';
 
+const NEEDS_CASSANDRA_BAKE_TEXT =
+  "the recorded Cassandra image lacks the change, and no deploy bakes it again. If its content hash is unchanged, as after an Aspect, first run `npx picl-idp release patch`. Run `npx picl-idp release pipelines && npx picl-idp release bake`, set each node's `image` to its region's new AMI id, deploy with `--defer-restarts`, and run `npx picl-idp ring roll ENV`.";
+
 const STACK_CHANGE_TEXTS: Readonly<Record<StackChange['change'], string>> = {
   new: 'New',
   removed: 'Removed',
@@ -88,6 +91,7 @@ export function reviewMarkdown(raw: Review): string {
 
 function summaryEnding({ base, losses, interruptions, programs }: Review): string {
   const unpatched = programs?.needsPatch ?? [];
+  const oldCassandra = (programs?.needsCassandraBake ?? []).filter((name) => !unpatched.includes(name));
   const dataLosses = losses.filter(({ lost }) => lost !== undefined);
   const onlyExpires = dataLosses.every(({ fate }) => fate === 'has its retention reduced');
   const interrupted = [...new Set(interruptions.map(({ environment }) => environment))];
@@ -99,6 +103,9 @@ function summaryEnding({ base, losses, interruptions, programs }: Review): strin
     ...(unpatched.length === 0
       ? []
       : [`**The images of ${unpatched.join(' and ')} lack the change of their recipe.**`]),
+    ...(oldCassandra.length === 0
+      ? []
+      : [`**The Cassandra image of ${oldCassandra.join(' and ')} lacks the change of its recipe.**`]),
     `Compared with \`${base.slice(0, 12)}\`.`,
   ].join(' ');
 }
@@ -169,9 +176,12 @@ function interruptionText({ environment, what, effect }: Interruption): string {
 
 function codeChangeTexts(codeChange: CodeRollout | undefined): readonly string[] {
   if (codeChange === undefined) return [];
-  const { unbaked, needsPatch } = codeChange;
+  const { unbaked, needsPatch, needsCassandraBake } = codeChange;
   const baked = codeChange.baked.filter((name) => !needsPatch.includes(name));
-  const recorded = codeChange.recorded.filter(({ environment }) => !needsPatch.includes(environment));
+  const recorded = codeChange.recorded.filter(
+    ({ environment, needsBake }) =>
+      !needsPatch.includes(environment) && (needsBake || !needsCassandraBake.includes(environment)),
+  );
   const names = (environments: readonly string[]) => environments.join(' and ');
   return [
     codeChangeSummary(codeChange),
@@ -179,6 +189,7 @@ function codeChangeTexts(codeChange: CodeRollout | undefined): readonly string[]
     ...unbaked.map((name) => `  - ${name}: images are not baked yet; the bake will include this change.`),
     ...recorded.map(recordedText),
     ...(needsPatch.length === 0 ? [] : [`  - ${names(needsPatch)}: ${NEEDS_PATCH_TEXT}`]),
+    ...(needsCassandraBake.length === 0 ? [] : [`  - ${names(needsCassandraBake)}: ${NEEDS_CASSANDRA_BAKE_TEXT}`]),
   ];
 }
 

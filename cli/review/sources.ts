@@ -10,6 +10,7 @@ import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
 import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { loadEnvironments } from '../project/environments.ts';
 import { changedFiles, tryGit } from '../project/git.ts';
+import { RECORDED_IMAGES_FILE, readRecordedImages } from '../project/recorded-images.ts';
 import { installedReleaseSnapshot, LOG_SCHEMA_FILES, releaseSnapshotAt } from '../project/release-snapshot.ts';
 import { findDependentProject } from '../project/root.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
@@ -38,6 +39,8 @@ export interface SourceChanges {
   readonly lags: ReadonlyMap<string, ReleaseLag>;
   /** The state of each environment that uses recorded images. */
   readonly recorded: ReadonlyMap<string, RecordedState>;
+  /** The kinds of image with a recorded AMI that the base commit lacks. */
+  readonly newlyRecorded: readonly ImageKind[];
   /** Whether an image that a deploy builds keeps the base commit's content hash. The first call may take seconds. */
   readonly keepsContentHash: (kind: ImageKind) => boolean;
 }
@@ -63,6 +66,7 @@ export function readSourceChanges(
     operatorSettings: { before: baseOperatorSettings, after: operatorSettingsOf(environments.environments) },
     lags: readLags(environments, folder),
     recorded: readRecordedStates(environments, folder),
+    newlyRecorded: newlyRecordedKinds(base, folder),
     keepsContentHash: (kind) => {
       keptKinds ??= kindsWithSameHash(base, folder);
       return keptKinds.includes(kind);
@@ -70,12 +74,24 @@ export function readSourceChanges(
   };
 }
 
-/** Snapshots mask the hashes, so this synthesizes the base. If that fails, it assumes that no hash has changed. */
-function kindsWithSameHash(base: string, folder: string): readonly ImageKind[] {
+export function newlyRecordedKinds(base: string, folder: string): readonly ImageKind[] {
+  const baseRecord = tryGit(folder, 'show', `${base}:./${RECORDED_IMAGES_FILE}`) ?? '';
+  const recorded = readRecordedImages(folder);
+  const amisOf = (kind: ImageKind) => recorded[kind].flatMap(({ amis }) => Object.values(amis));
+  return IMAGE_KINDS.filter((kind) => amisOf(kind).some((id) => !baseRecord.includes(`"${id}"`)));
+}
+
+/** Snapshots mask the hashes, so this synthesizes the base. If that fails, it warns and assumes new hashes. */
+export function kindsWithSameHash(base: string, folder: string): readonly ImageKind[] {
   const basePatch = JSON.parse(tryGit(folder, 'show', `${base}:./${IMAGE_PATCH_FILE}`) ?? '{}');
   if (basePatch.requestedAt !== readImagePatch(folder)?.requestedAt) return [];
   const baseStacks = synthesizeCommit(base, folder);
-  if (baseStacks === undefined) return IMAGE_KINDS;
+  if (baseStacks === undefined) {
+    console.error(
+      `warning: ${base.slice(0, 12)} does not synthesize with the installed packages, so the review assumes that a changed image recipe is baked. If an Aspect or escape hatch changed it, run \`npx picl-idp release patch\`.`,
+    );
+    return [];
+  }
   const baseRecipes = resourcesOf(baseStacks, 'AWS::ImageBuilder::ImageRecipe').map(({ resource }) => resource);
   const hashes = currentContentHashes(folder);
   return IMAGE_KINDS.filter((kind) => JSON.stringify(baseRecipes).includes(hashes[kind]));

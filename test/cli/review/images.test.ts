@@ -45,8 +45,26 @@ describe('a recipe that changes without its content hash', () => {
     const bakes = [{ account: '333333333333', region: 'us-east-1', kinds: ['service' as const] }];
     const recorded = new Map([['prod', { bakes, nodesBehind: [] }]]);
     expect(reviewOf(after, { ...SAME_HASH, recorded }).programs?.needsPatch).toEqual([]);
-    const baked = JSON.parse(JSON.stringify(after).replaceAll('ami-0000000000000a', 'ami-0aaaaaaaaaaaaa'));
-    expect(reviewOf(baked, SAME_HASH).programs?.needsPatch).toEqual([]);
+    expect(reviewOf(after, { ...SAME_HASH, newlyRecorded: ['service'] }).programs?.needsPatch).toEqual([]);
+  });
+
+  test('needs a patch although other AMI ids change, or only the Cassandra image is baked', () => {
+    const after = JSON.stringify(withRecipe('release-us-east-1', AGENT));
+    const repinned = JSON.parse(after.replaceAll('ami-0000000000000a', 'ami-0aaaaaaaaaaaaa'));
+    expect(reviewOf(repinned, { ...SAME_HASH, newlyRecorded: ['ring'] }).programs?.needsPatch).toEqual(['prod']);
+  });
+
+  test("needs a bake by the operator if it is that of Cassandra's recorded image", () => {
+    const after = withRecipe('release-us-east-1', AGENT, 'ring');
+    const sections = sectionsOf(reviewText(ALL, after, { ...SAME_HASH, newlyRecorded: ['service'] }));
+    expect(sections['verdict']?.[0]).toContain('**The Cassandra image of prod lacks the change of its recipe.**');
+    expect(sections['Instances']).toEqual([
+      '- The image build steps changed.',
+      expect.stringMatching(
+        /^ {2}- prod: .*release patch.*release pipelines.*release bake.*--defer-restarts.*ring roll/,
+      ),
+    ]);
+    expect(reviewOf(after, { ...SAME_HASH, newlyRecorded: ['ring'] }).programs?.needsCassandraBake).toEqual([]);
   });
 
   test('needs no patch if only its tags change', () =>

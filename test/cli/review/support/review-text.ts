@@ -19,6 +19,7 @@ export const NO_SOURCES: SourceChanges = {
   operatorSettings: { before: {}, after: {} },
   lags: new Map(),
   recorded: new Map(),
+  newlyRecorded: [],
   keepsContentHash: () => false,
 };
 
