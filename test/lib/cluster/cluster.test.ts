@@ -1,6 +1,6 @@
 /** Tests the service cluster construct: instances, rolling deploys, scaling and permissions. */
 
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
 import { Annotations, Match } from 'aws-cdk-lib/assertions';
 import { extractScript } from '../../../cli/topology/user-data.ts';
@@ -102,6 +102,8 @@ describe('load', () => {
     ['dbwriter', 'c7g.xlarge', 12.5, true],
     ['webhead', 'c7g.xlarge', 50, false],
   ] as const)('scales a %s on %s at %d percent; warns of idle vCPUs: %s', (role, instanceType, target, warns) => {
+    // Synthesis also prints the warning.
+    using _printed = jest.spyOn(console, 'error').mockImplementation(() => undefined);
     const stack = stackWith(role === 'webhead' ? WEBHEAD : DBWRITER, { ...SIZE, instanceType });
     const policy = onlyIn(stack, 'AWS::AutoScaling::ScalingPolicy').Properties;
     expect(policy.TargetTrackingConfiguration.TargetValue).toBe(target);
