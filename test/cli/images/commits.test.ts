@@ -1,36 +1,22 @@
 /** Tests how git is used to count the commits since the recorded images were baked. */
 
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { beforeAll, expect, test } from '@jest/globals';
 import { cleanSourceCommit, commitsSince } from '../../../cli/images/commits.ts';
 import { releaseLag } from '../../../cli/images/release-lag.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import type { Environment, RecordedRelease } from '../../../regions/schema.ts';
 import { LOADTEST, PROD } from '../../support/construct-stack.ts';
+import { commit as commitFiles, git, writeFiles } from '../../support/repository.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const root = tempDir();
 let first: string;
 
-const git = (...parameters: readonly string[]) => {
-  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org'];
-  return execFileSync('git', [...identity, ...parameters], { cwd: root, encoding: 'utf8' }).trim();
-};
-const write = (file: string, text: string) => {
-  mkdirSync(dirname(join(root, file)), { recursive: true });
-  writeFileSync(join(root, file), text);
-};
-const commit = (file: string) => {
-  write(file, `${Math.random()}`);
-  git('add', '-A');
-  git('commit', '-q', '-m', file);
-  return git('rev-parse', 'HEAD');
-};
+const write = (file: string, text: string) => writeFiles(root, { [file]: text });
+const commit = (file: string) => commitFiles(root, { [file]: `${Math.random()}` });
 
 beforeAll(() => {
-  git('init', '-q');
+  git(root, 'init', '-q');
   first = commit('app/main.ts');
 });
 
