@@ -37,7 +37,7 @@ import { type AwsApi, startAwsApi } from '../../support/aws-api.ts';
 import { ACCOUNT, found, REGION, stacksWith } from '../../support/cli/checks.ts';
 import { alarmsCases } from './alarms-cases.ts';
 
-const ROLE = `cdk-hnb659fds-cfn-exec-role-${ACCOUNT}-${REGION}`;
+const ROLE = `cdk-piclidp-cfn-exec-role-${ACCOUNT}-${REGION}`;
 const COMPONENT = 'picl-idp-loadtest-service-base-0123456789abcdef';
 const HANDLERS = {
   create: { permissions: ['secretsmanager:CreateSecret'] },

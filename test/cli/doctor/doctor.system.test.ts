@@ -247,7 +247,7 @@ test('an AWS error makes one check inconclusive and the others still run', async
 });
 
 test.each([
-  { whose: 'ours', qualifier: 'hnb659fds', ending: 'picl-idp-deploy --toolkit-stack-name CDKToolkit' },
+  { whose: 'ours', qualifier: 'piclidp', ending: 'picl-idp-deploy --toolkit-stack-name CDKToolkit' },
   { whose: "another app's", qualifier: 'others', ending: 'picl-idp-deploy' },
 ])('the bootstrap command names CDKToolkit only if it has our qualifier: $whose', async ({ qualifier, ending }) => {
   const cloudFormation = new CloudFormation({ region: REGION });

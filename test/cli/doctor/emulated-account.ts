@@ -19,7 +19,7 @@ export const ACCOUNT = '333333333333';
 export const REGION = 'us-east-1';
 export const QUOTA_CODES = { vcpus: 'L-1216C47A', elasticIps: 'L-0263D0A3', vpcs: 'L-F678F1CE' } as const;
 
-const EXECUTION_ROLE = `cdk-hnb659fds-cfn-exec-role-${ACCOUNT}-${REGION}`;
+const EXECUTION_ROLE = `cdk-piclidp-cfn-exec-role-${ACCOUNT}-${REGION}`;
 /** Neither of these exists in the account. */
 const PARENT_IMAGE_PARAMETER = '/aws/service/canonical/ubuntu/server/24.04/stable/20260101/arm64/hvm/ebs-gp3/ami-id';
 const MISSING_IMAGE_ID = 'ami-0000000000000ae01';
@@ -65,7 +65,7 @@ async function bootstrap(): Promise<void> {
 }
 
 export async function setBootstrapVersion(version: number): Promise<void> {
-  const Name = '/cdk-bootstrap/hnb659fds/version';
+  const Name = '/cdk-bootstrap/piclidp/version';
   await new SSM({ region: REGION }).putParameter({ Name, Type: 'String', Value: String(version), Overwrite: true });
 }
 

@@ -50,8 +50,8 @@ test("parses a stack's environment, region and layer from its name", () =>
     dependencies: ['prod-us-west-2-network'],
     terminationProtection: true,
     tags: {},
-    executionRoleArn: 'arn:aws:iam::333333333333:role/cdk-hnb659fds-cfn-exec-role-333333333333-us-west-2',
-    bootstrap: { versionMin: 6, versionParameter: '/cdk-bootstrap/hnb659fds/version' },
+    executionRoleArn: 'arn:aws:iam::333333333333:role/cdk-piclidp-cfn-exec-role-333333333333-us-west-2',
+    bootstrap: { versionMin: 6, versionParameter: '/cdk-bootstrap/piclidp/version' },
     template: expect.objectContaining({ Parameters: expect.anything() }),
   }));
 

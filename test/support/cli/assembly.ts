@@ -21,7 +21,8 @@ export function writeAssembly(account: string, stacks: Readonly<Record<string, B
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-assembly-'));
   // CDK's template validation would take longer than all of these tests.
   process.env['CDK_VALIDATION'] = 'false';
-  const app = new App({ outdir: folder, analyticsReporting: false });
+  const context = { '@aws-cdk/core:bootstrapQualifier': 'piclidp' };
+  const app = new App({ outdir: folder, analyticsReporting: false, context });
   for (const [name, build] of Object.entries(stacks)) {
     const [region = 'us-east-1'] = /[a-z]{2}-[a-z]+-\d/.exec(name) ?? [];
     const props: StackProps = { env: { account, region } };
