@@ -49,6 +49,7 @@ async function uploadPolicies(name: string, json: boolean): Promise<void> {
   const setup = await readAccountSetup([...stacksOf(allStacks, name), ...pipelineStacks], allStacks);
   await applyDeployPolicy(setup);
   await applyBoundaryPolicy(setup);
+  for (const line of [...setup.bootstrapObstacles, ...setup.bootstrapWarnings]) console.error(`warning: ${line}`);
   const policy = UPLOAD_OUTCOMES[setup.policy];
   const boundary = UPLOAD_OUTCOMES[setup.boundary];
   console.log(

@@ -5,7 +5,14 @@ import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { policy } from '../../lib/machine/policy.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { bootstrapArguments, bootstrapCommand, executionPolicies, readBootstrap, TOOLKIT_STACK } from './bootstrap.ts';
+import {
+  type BootstrapState,
+  bootstrapArguments,
+  executionPolicies,
+  readBootstrap,
+  repairCommand,
+} from './bootstrap.ts';
+import { TOOLKIT_STACK } from './bootstrap-stack.ts';
 import { boundaryRequirement, boundaryStatements, requiresBoundary, rolesByBoundary } from './boundary.ts';
 import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from './deploy-policy.ts';
 import {
@@ -37,11 +44,14 @@ interface PolicyNeeds {
 
 export interface AccountSetup {
   readonly account: string;
-  /** Also `current` if every region is bootstrapped with the operator's own policies instead. */
+  /** Also `current` if every region is bootstrapped with other policies instead. */
   readonly policy: 'current' | 'missing' | 'outdated';
   /** Also `current` if no role has the boundary. */
   readonly boundary: 'current' | 'missing' | 'outdated';
   readonly bootstraps: readonly NeededBootstrap[];
+  /** Why the stacks cannot use a bootstrap that this project may not change or create. */
+  readonly bootstrapObstacles: readonly string[];
+  readonly bootstrapWarnings: readonly string[];
   /** Always false if nothing must change. */
   readonly isAdministrator: boolean;
   readonly needs: PolicyNeeds;
@@ -69,15 +79,16 @@ export async function readAccountSetup(
   const foreign = stacks.find((stack) => stack.account !== account);
   if (foreign) throw new Error(`${foreign.name} needs credentials for account ${foreign.account}, got ${account}`);
 
-  const stacksPerRegion = [...Map.groupBy(stacks, ({ region }) => region).values()];
-  const states = (await Promise.all(stacksPerRegion.map(readBootstrap))).filter((state) => state !== undefined);
+  const regions = [...new Set(stacks.map(({ region }) => region))];
+  const statePerRegion = await Promise.all(regions.map((region) => readBootstrap(stacks, region)));
+  const states = statePerRegion.filter((state) => state !== undefined);
   const bootstraps = states.flatMap((state) => {
     if (state.problem === undefined) return [];
     const stackName = state.stack?.StackName ?? TOOLKIT_STACK;
     return {
       region: state.region,
       stackName,
-      command: bootstrapCommand(state),
+      command: repairCommand(state),
       cdkArguments: bootstrapArguments(state),
     };
   });
@@ -88,9 +99,11 @@ export async function readAccountSetup(
   const isPolicyUsed = states.flatMap(executionPolicies).includes(deployPolicyArn(account));
   const deployed = (isPolicyUsed ? await readPolicy(deployPolicyArn(account)) : undefined) ?? [];
   const isRequired = requiresBoundary(deployed);
-  // The requirement waits until every role has the boundary, and never holds up a deploy by another caller.
+  // The requirement waits until every role has the boundary, and never holds up a deploy by another caller. With a
+  // shared bootstrap, it would also apply to the roles of other apps.
   const addsRequirement =
     isPolicyUsed &&
+    !states.some(({ isShared }) => isShared) &&
     !isRequired &&
     boundaryNeeds.required.length > 0 &&
     rolesByBoundary(accountStacks).unbounded.length === 0 &&
@@ -109,12 +122,24 @@ export async function readAccountSetup(
     policy: change?.state ?? 'current',
     boundary: boundaryChange?.state ?? 'current',
     bootstraps,
+    bootstrapObstacles: adviceLines(states, 'obstacle'),
+    bootstrapWarnings: adviceLines(states, 'warning'),
     isAdministrator: mustChange && (await isAdministrator(callerArn)),
     needs,
     boundaryNeeds,
     unboundedStacks: [...new Set(rejectedRoles.map(({ stack }) => stack.name))],
     lockedOut: await findLockedOut(callerArn, stacks),
   };
+}
+
+/** Regions with the same advice share a line. */
+function adviceLines(states: readonly BootstrapState[], kind: 'obstacle' | 'warning'): readonly string[] {
+  const advised = states.flatMap(({ region, [kind]: advice }) =>
+    advice === undefined ? [] : { region, text: `${advice.detail} -> ${advice.remedy}` },
+  );
+  return [...Map.groupBy(advised, ({ text }) => text)].map(
+    ([text, group]) => `bootstrap ${group.map(({ region }) => region).join(', ')}: ${text}`,
+  );
 }
 
 export async function applyDeployPolicy(setup: AccountSetup): Promise<void> {

@@ -1,9 +1,7 @@
 /** The options of `cdk deploy`, for running it and for printing it in a plan, and a warning about the CDK's tags. */
 
-import { homedir } from 'node:os';
-import { join } from 'node:path';
 import { quoteForShell } from '../project/child.ts';
-import { readOptionalJson } from '../project/root.ts';
+import { cdkSettingsFiles, readOptionalJson } from '../project/root.ts';
 
 export const CDK_OPTIONS = ['--require-approval', 'never', '--concurrency', '4'];
 /**
@@ -33,6 +31,5 @@ export function ignoredTagWarnings(): readonly string[] {
 }
 
 function findSettingsFilesWithTags(): readonly string[] {
-  const settingsFiles = ['cdk.json', join(homedir(), '.cdk.json')];
-  return settingsFiles.filter((file) => readOptionalJson(file).tags?.length > 0);
+  return cdkSettingsFiles().filter((file) => readOptionalJson(file).tags?.length > 0);
 }

@@ -110,6 +110,7 @@ function planWarnings({ options }: Context, survey: Survey, accountWarnings: rea
   const busyStacks = deployed.filter(({ status }) => isInProgress(status));
   return [
     ...survey.warnings,
+    ...survey.setup.bootstrapWarnings,
     ...ignoredTagWarnings(),
     ...(downgrade ? [`These sources may be older than the deployed release: ${downgrade.reason}.`] : []),
     ...accountWarnings,

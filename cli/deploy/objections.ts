@@ -32,6 +32,7 @@ export function findObjections(survey: Survey, options: DeployOptions): readonly
 
   return [
     apiRuleObjection(survey, options),
+    options.skipCheck?.includes('bootstrap') ? undefined : bootstrapObjection(survey),
     setupObjection(survey),
     boundaryObjection(survey),
     downgrade,
@@ -114,6 +115,12 @@ function removesRegion({ action }: Step, { after }: PlanInput): boolean {
   if (action.kind !== 'delete') return false;
   const remainingRegions = namedRegions(after);
   return action.stacks.some(({ region, layer }) => layer !== 'monitoring' && !remainingRegions.includes(region));
+}
+
+function bootstrapObjection({ setup: { bootstrapObstacles } }: Survey): string | undefined {
+  if (bootstrapObstacles.length === 0) return undefined;
+  const override = 'If this check is wrong, pass --skip-check bootstrap, which leaves that bootstrap as it is';
+  return listMessage('the CDK bootstrap does not serve these stacks:', [...bootstrapObstacles, override]);
 }
 
 function setupObjection({ steps, setup }: Survey): string | undefined {

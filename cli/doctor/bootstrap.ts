@@ -1,30 +1,29 @@
-/**
- * `picl-idp doctor` check that each region has a recent enough CDK bootstrap stack with a restricted execution policy.
- */
+/** `picl-idp doctor` check that each region has a CDK bootstrap that serves the stacks, and is restricted if it is ours. */
 
-import { bootstrapCommand, DEFAULT_TOOLKIT_STACK, readBootstrap } from '../account-setup/bootstrap.ts';
+import { readBootstrap, repairCommand } from '../account-setup/bootstrap.ts';
+import { TOOLKIT_STACK } from '../account-setup/bootstrap-stack.ts';
 import { nameInArn } from '../account-setup/iam.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
+import { type Check, checkEach, fault, ok, type Result, regionsOf } from './finding.ts';
 
 export const bootstrapCheck: Check = {
   name: 'bootstrap',
   async run({ stacks }) {
-    const stacksPerRegion = regionsOf(stacks).map((region) => stacks.filter((stack) => stack.region === region));
-    return checkEach(stacksPerRegion, { subject: ([stack]) => `bootstrap ${stack?.region}`, find: checkBootstrap });
+    const subject = (region: string) => `bootstrap ${region}`;
+    const find = async (region: string) => ({ subject: subject(region), ...(await checkBootstrap(stacks, region)) });
+    return checkEach(regionsOf(stacks), { subject, find });
   },
 };
 
-async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<Finding> {
-  const subject = `bootstrap ${stacks[0]?.region}`;
-  const state = await readBootstrap(stacks);
-  if (state === undefined) return { subject, verdict: 'ok', detail: 'not required by the templates' };
-  const { problem, stack, version, policies = [] } = state;
-  if (problem !== undefined) return { subject, verdict: 'fault', detail: problem, remedy: bootstrapCommand(state) };
-  const hint =
-    stack?.StackName === DEFAULT_TOOLKIT_STACK
-      ? `; cdk bootstrap and cdk gc need --toolkit-stack-name ${DEFAULT_TOOLKIT_STACK} here`
-      : '';
-  const detail = `version ${version}, the CloudFormation execution role has ${policies.map(nameInArn).join(', ')}${hint}`;
-  return { subject, verdict: 'ok', detail };
+async function checkBootstrap(stacks: readonly AssembledStack[], region: string): Promise<Result> {
+  const state = await readBootstrap(stacks, region);
+  if (state === undefined) return ok('not required by the templates');
+  const { obstacle, problem, warning, stack, version, policies = [] } = state;
+  if (obstacle !== undefined) return { verdict: 'fault', ...obstacle };
+  if (problem !== undefined)
+    return fault(warning === undefined ? problem : `${problem}; ${warning.remedy}`, repairCommand(state));
+  if (warning !== undefined) return { verdict: 'warning', ...warning };
+  const name = stack?.StackName ?? TOOLKIT_STACK;
+  const hint = name === TOOLKIT_STACK ? '' : `; cdk bootstrap and cdk gc need --toolkit-stack-name ${name} here`;
+  return ok(`version ${version}, the CloudFormation execution role has ${policies.map(nameInArn).join(', ')}${hint}`);
 }

@@ -5,6 +5,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { BUILD_FILE, PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { isInstalled } from './user-folders.ts';
@@ -57,6 +58,11 @@ export function requireBuiltPackage(): void {
   throw new Error(
     'this copy of picl-idp lacks picl-idp/cdk, because its prepare script did not run. Install the tarball of "npm pack --ignore-scripts=false", or install the git URL with scripts enabled, on Linux or with Node 24 on macOS',
   );
+}
+
+/** The files from which the CDK CLI reads its settings. */
+export function cdkSettingsFiles(): readonly string[] {
+  return ['cdk.json', join(homedir(), '.cdk.json')];
 }
 
 /** @returns `{}` if the file does not exist. */
