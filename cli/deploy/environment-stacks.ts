@@ -12,11 +12,13 @@
 import { CloudFormation, paginateDescribeStacks } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { explain } from '../../app/platform/explain.ts';
+import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
+import { versionParameterOf } from '../account-setup/bootstrap-stack.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
-import type { AssembledStack } from '../topology/assembly.ts';
+import type { AssembledStack, Template } from '../topology/assembly.ts';
 import { DeployRefused, listMessage } from './context.ts';
 import { type DeployedStack, isStackOf, isUnusable, readEnvironmentStacks } from './deployed-stacks.ts';
 
@@ -57,7 +59,7 @@ export async function findStacks(
 export function requireTags({ untagged }: Pick<FoundStacks, 'untagged'>, sources: readonly AssembledStack[]): void {
   const problems: string[] = [];
   for (const stack of untagged) {
-    if (isFromThisApp(stack)) {
+    if (isFromThisApp(stack, sources)) {
       problems.push(`${stack.name} has lost its tags. ${adviceForLostTags(stack)}`);
     } else if (isDeclared(stack, sources)) {
       problems.push(
@@ -160,10 +162,16 @@ function isDeclared(stack: DeployedStack, sources: readonly AssembledStack[]): b
 
 /**
  * Recognizes this app's stacks without their tags. CDK writes the bootstrap qualifier into a parameter of each
- * template, and no other app uses this app's qualifier.
+ * template. Other apps may share any qualifier but `piclidp`, so the template must then also resemble this app's.
  */
-function isFromThisApp({ template }: DeployedStack): boolean {
-  return template.Parameters?.['BootstrapVersion']?.Default === `/cdk-bootstrap/${bootstrapQualifier()}/version`;
+function isFromThisApp({ name, template }: DeployedStack, sources: readonly AssembledStack[] = []): boolean {
+  const versionParameter = template.Parameters?.['BootstrapVersion']?.Default;
+  if (versionParameter === versionParameterOf(BOOTSTRAP_QUALIFIER)) return true;
+  if (versionParameter !== versionParameterOf(bootstrapQualifier())) return false;
+  const descriptionOf = (described?: Template & { readonly Description?: string }) => described?.Description;
+  const description = descriptionOf(sources.find((source) => source.name === name)?.template);
+  const hasOurDescription = description !== undefined && description === descriptionOf(template);
+  return hasOurDescription || JSON.stringify(template).includes('picl-idp');
 }
 
 /** Returns the command that restores a stack's tags, or that deletes the stack if it can no longer be updated. */
