@@ -3,6 +3,7 @@
  * whether deletion is allowed.
  */
 
+import { TOOLKIT_STACK } from '../account-setup/bootstrap-stack.ts';
 import { readReferences } from '../guard/stack-references.ts';
 import { dataLostWith } from '../guard/stateful.ts';
 import { providedBy } from '../plan/stack-order.ts';
@@ -58,7 +59,9 @@ export function retainedResources(stacks: readonly AssembledStack[]): readonly s
     if (isRetained(entry.resource)) return [`${keyOf(entry)} (${entry.resource.Type}): retained`];
     return (LEFTOVERS[entry.resource.Type] ?? (() => []))(entry);
   });
-  return [...new Set(lines), "the CDK bootstrap stack and the releases in its bucket: 'cdk gc' removes old ones"];
+  // Without the stack's name, `cdk gc` may delete the assets of other apps.
+  const cleanup = `if its stack is ${TOOLKIT_STACK}, 'cdk gc --toolkit-stack-name ${TOOLKIT_STACK}' removes old ones`;
+  return [...new Set(lines), `the CDK bootstrap and the releases in its bucket: ${cleanup}`];
 }
 
 /**

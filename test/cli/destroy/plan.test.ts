@@ -26,6 +26,10 @@ test('the retained logs of all earlier bakes are among the log groups to delete'
     isFullName: false,
   }));
 
+test('the advice to run cdk gc names our bootstrap stack, so that it spares the assets of other apps', () => {
+  expect(retainedResources(loadtest).at(-1)).toContain("'cdk gc --toolkit-stack-name picl-idp-bootstrap'");
+});
+
 test('image parameters, certificate validation records and recoverable KMS keys are listed as remaining', () => {
   const remaining = retainedResources(loadtest);
   const parameters = remaining.filter((line) =>
