@@ -1,15 +1,24 @@
 /** Applies an environment's access controls to every IAM role of a stack. */
 
 import { Aspects, type Stack, Tags } from 'aws-cdk-lib';
-import { CfnRole } from 'aws-cdk-lib/aws-iam';
+import { CfnInstanceProfile, CfnRole } from 'aws-cdk-lib/aws-iam';
 import type { Environment } from '../regions/schema.ts';
-import { boundaryArn, SECRET_READER_TAG } from './names.ts';
+import { acknowledge } from './acknowledge.ts';
+import { ImageRecipe } from './image/image-recipe.ts';
+import { InstanceRole } from './machine/instance-role.ts';
+import { boundaryArn, ROLE_METADATA, SECRET_READER_TAG } from './names.ts';
 
 /** Lower than the priority of the tags in a resource's properties. */
 const DEFAULT_TAG_PRIORITY = 10;
 
+export type RoleSettings = Pick<
+  NonNullable<Environment['security']>,
+  'rolePath' | 'managedPolicies' | 'boundaryAllows'
+>;
+
 export function applyAccessControls(stack: Stack, { security }: Environment): void {
   if (security?.permissionsBoundary === true) applyBoundary(stack);
+  applyRoleSettings(stack, security ?? {});
   // An instance role overrides this value.
   if (security?.roles !== undefined)
     Tags.of(stack).add(SECRET_READER_TAG, 'none', {
@@ -25,4 +34,35 @@ export function applyBoundary(stack: Stack): void {
       if (node instanceof CfnRole) node.permissionsBoundary = boundaryArn(stack.account);
     },
   });
+}
+
+/** The commands generate the policies from templates, also of older commits, so the roles' metadata records the settings. */
+export function applyRoleSettings(
+  stack: Stack,
+  { rolePath = '/', managedPolicies, boundaryAllows }: RoleSettings,
+): void {
+  if (rolePath === '/' && managedPolicies === undefined && boundaryAllows === undefined) return;
+  Aspects.of(stack).add({
+    visit: (node) => {
+      if (node instanceof CfnInstanceProfile && rolePath !== '/') node.path = rolePath;
+      if (!(node instanceof CfnRole)) return;
+      if (rolePath !== '/') {
+        node.path = rolePath;
+        node.addMetadata(ROLE_METADATA.path, rolePath);
+      }
+      if (boundaryAllows !== undefined) node.addMetadata(ROLE_METADATA.boundaryAllows, boundaryAllows);
+      const { scope } = node.node;
+      if (scope instanceof InstanceRole || scope instanceof ImageRecipe) attachPolicies(node, managedPolicies);
+    },
+  });
+}
+
+function attachPolicies(role: CfnRole, arns: readonly string[] = []): void {
+  for (const arn of arns) {
+    const attached = role.managedPolicyArns ?? [];
+    if (attached.includes(arn)) continue;
+    role.managedPolicyArns = [...attached, arn];
+    if (arn.startsWith('arn:aws:iam::aws:'))
+      acknowledge(role, { [`AwsSolutions-IAM4[Policy::${arn}]`]: 'security.managedPolicies lists this policy.' });
+  }
 }

@@ -224,10 +224,21 @@ export function boundaryArn(account: string): string {
  */
 const ROLE_PREFIX_LENGTH = 20;
 
-/** @param stackPrefix `ENV-REGION`, or the name of a release stack. */
+/** @param stackPrefix `ENV-REGION`, or the name of a stack. */
 export function roleNamePrefix(stackPrefix: string): string {
   return `${stackPrefix}-`.slice(0, ROLE_PREFIX_LENGTH);
 }
+
+/** @param name the role's name without its path. It may end with a wildcard. */
+export function stackRoleArn({ account, security }: Pick<Environment, 'account' | 'security'>, name: string): string {
+  return `arn:aws:iam::${account}:role${security?.rolePath ?? '/'}${name}`;
+}
+
+/** The keys of a role's metadata in a template, which hold `security.rolePath` and `security.boundaryAllows`. */
+export const ROLE_METADATA = { path: 'picl-idp:role-path', boundaryAllows: 'picl-idp:boundary-allows' } as const;
+
+/** An entry of `security.boundaryAllows`. */
+export type BoundaryGrant = Readonly<Record<'actions' | 'resources', readonly string[]>>;
 
 /** Alias of the KMS key that encrypts images which are shared with other accounts. */
 export const SHARED_IMAGE_KEY_ALIAS = 'alias/picl-idp-release-images';

@@ -11,6 +11,7 @@ import { IMAGE_SOURCE_RULES, RECORDED_IMAGE_RULES } from './rules/images.ts';
 import { KEY_RULES } from './rules/keys.ts';
 import { NETWORK_RULES } from './rules/network.ts';
 import { RING_RULES } from './rules/ring.ts';
+import { ROLE_RULES } from './rules/roles.ts';
 import type { Candidates, Rule, WithImages } from './rules/rule.ts';
 import { SIZE_RULES } from './rules/size.ts';
 import { STORE_RULES } from './rules/store.ts';
@@ -27,6 +28,7 @@ export const DEFINITION_RULES: readonly Rule[] = [
   ...RING_RULES,
   ...KEY_RULES,
   ...AUDIT_RULES,
+  ...ROLE_RULES,
   ...IMAGE_SOURCE_RULES,
 ];
 

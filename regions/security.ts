@@ -10,6 +10,36 @@ const roleName = stringMatching(
 );
 const roleNames = listOf(roleName, { min: 1, max: 8, allowed: 'from 1 to 8 roles' });
 
+/** AWS reserves these paths for its own roles. The length is limited because the deploy policy repeats the path. */
+const rolePath = stringMatching(
+  'a path of up to 64 characters that starts and ends with /, without wildcards, for example /workloads/',
+  /^(?=.{1,64}$)(?!\/aws-(service-role|reserved)\/)\/([\w+=,.@-]+\/)*$/,
+);
+const policyArn = stringMatching(
+  'the ARN of a managed policy, for example arn:aws:iam::aws:policy/CloudWatchAgentServerPolicy',
+  /^(?=.{1,256}$)arn:aws:iam::(aws|\d{12}):policy(\/[\w+=,.@-]+)+$/,
+);
+
+/** The boundary is a managed policy of at most 6,144 characters, of which the stacks' roles need up to 3,000. */
+const BOUNDARY_ALLOWS_CHARACTERS_MAX = 2500;
+const boundaryGrant = z.strictObject({
+  /** IAM actions. The part after the colon may contain wildcards. */
+  actions: listOf(stringMatching('an action, for example logs:PutLogEvents', /^[a-z0-9-]+:[A-Za-z0-9*]+$/), {
+    min: 1,
+    max: 50,
+    allowed: 'from 1 to 50 actions',
+  }),
+  /** The resources on which the actions are allowed. */
+  resources: listOf(
+    stringMatching('an ARN, or *', /^(\*|arn:aws:[a-z0-9-]+:[a-z0-9*-]*:[a-z0-9*]*:[\w+=,.@:/*?#-]+)$/),
+    {
+      min: 1,
+      max: 10,
+      allowed: 'from 1 to 10 resources',
+    },
+  ),
+});
+
 export const security = z.strictObject({
   /**
    * The roles that may read secrets, besides the instances that use them.
@@ -25,6 +55,20 @@ export const security = z.strictObject({
     .optional(),
   /** Whether every role of the stacks has the permissions boundary, and the deploy policy requires it. @default false */
   permissionsBoundary: trueOrFalse.optional(),
+  /**
+   * What the permissions boundary allows besides the actions of the stacks' roles, for example for `managedPolicies`. Its
+   * denials still apply. @default - nothing
+   */
+  boundaryAllows: listOf(boundaryGrant, { min: 0, max: 10, allowed: 'at most 10 entries' })
+    .refine((grants) => JSON.stringify(grants).length <= BOUNDARY_ALLOWS_CHARACTERS_MAX, {
+      error: `at most ${BOUNDARY_ALLOWS_CHARACTERS_MAX} characters as JSON`,
+    })
+    .optional(),
+  /** The IAM path of every role and instance profile. It cannot change after the first deploy. @default / */
+  rolePath: rolePath.optional(),
+  // IAM's default quota is 10 managed policies per role, and a build instance already has two.
+  /** Existing managed policies for the role of every instance, including those that bake images. @default - none */
+  managedPolicies: listOf(policyArn, { min: 0, max: 8, allowed: 'at most 8 policies' }).optional(),
   /**
    * `create` adds a CloudTrail trail, and `existing` relies on the account's or the organization's. Both add the alarm
    * on reads of the keyring and signing keys. @default - neither a trail nor that alarm

@@ -1,8 +1,10 @@
 /** Generates the permissions boundary of the stacks' roles, and the statements by which the deploy policy requires it. */
 
+import { hash } from 'node:crypto';
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
-import { boundaryArn } from '../../lib/names.ts';
+import { type BoundaryGrant, boundaryArn } from '../../lib/names.ts';
 import { type AssembledStack, asArray, asObject, resourcesOf, type StackResource } from '../topology/assembly.ts';
+import { boundaryGrantsOf, managedPoliciesOf } from '../topology/role-settings.ts';
 import { matches, type Statement } from './policy-document.ts';
 
 export const BOUNDARY_FILE = 'docs/permissions-boundary.json';
@@ -61,7 +63,7 @@ const SCOPES: readonly { readonly Sid: string; readonly service: string; readonl
 /** EBS, Secrets Manager and Image Builder use keys on a role's behalf. */
 const KEY_ACTIONS = ['kms:CreateGrant', 'kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKey*', 'kms:ReEncrypt*'];
 /** A role with one of these could act as another role. The denial holds even if a template's role asks for them. */
-const ESCALATING_ACTIONS = [
+export const ESCALATING_ACTIONS = [
   'iam:*',
   'organizations:*',
   'sts:AssumeRole*',
@@ -83,7 +85,6 @@ export function rolesByBoundary(stacks: readonly AssembledStack[]) {
 /**
  * Allows the actions that the bounded roles have, so a role cannot gain another one without an administrator.
  * @returns no statements if no role has the boundary.
- * @throws RangeError for an unknown managed policy.
  */
 export function boundaryStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
   const { bounded } = rolesByBoundary(stacks);
@@ -96,6 +97,7 @@ export function boundaryStatements(stacks: readonly AssembledStack[]): readonly 
     { Sid: 'ActionsOfOurRoles', ...allowed(unscoped, ['*']) },
     ...SCOPES.map(({ Sid, service, resources }) => ({ Sid, ...allowed(actions.filter(isIn(service)), resources) })),
     { Sid: 'KeysThroughServices', ...allowed(KEY_ACTIONS, ['*'], { StringLike: { 'kms:ViaService': '*' } }) },
+    ...boundaryGrants(stacks).map(grantStatement),
     { Sid: 'NoEscalation', Effect: 'Deny', Action: ESCALATING_ACTIONS, Resource: '*' },
   ];
   return statements.filter(({ Action }) => Action.length > 0);
@@ -125,17 +127,33 @@ export function requiresBoundary(deployPolicy: readonly Statement[] = []): boole
   return deployPolicy.some(({ Sid }) => Sid === REQUIREMENT_SID);
 }
 
-function actionsOf({ id, resource: { Properties: properties = {} } }: StackResource): readonly string[] {
-  const inline = asArray(properties['Policies'])
-    .flatMap((inlinePolicy) => asArray(asObject(asObject(inlinePolicy)['PolicyDocument'])['Statement']).map(asObject))
-    .flatMap(({ Effect: effect, Action: action = [] }) => (effect === 'Allow' ? [action].flat().map(String) : []));
-  const managed = asArray(properties['ManagedPolicyArns']).flatMap((arn) => {
-    const actions = MANAGED_POLICY_ACTIONS[String(arn).replace(AWS_POLICY_PREFIX, '').replace('service-role/', '')];
-    if (actions === undefined)
-      throw new RangeError(
-        `${id}: add the actions of ${arn} to MANAGED_POLICY_ACTIONS in cli/account-setup/boundary.ts`,
-      );
-    return actions;
-  });
-  return [...inline, ...managed];
+/** The entries of `security.boundaryAllows` that reach the boundary, without duplicates. */
+export function boundaryGrants(stacks: readonly AssembledStack[]): readonly BoundaryGrant[] {
+  const grants = rolesByBoundary(stacks).bounded.flatMap(({ resource }) => boundaryGrantsOf(resource) ?? []);
+  return [...new Map(grants.map((grant) => [JSON.stringify(grant), grant])).values()];
+}
+
+/** A deploy merges statements by `Sid`, so a shared one would allow one entry's actions on another's resources. */
+function grantStatement({ actions, resources }: BoundaryGrant): PolicyStatement {
+  const digest = hash('sha256', JSON.stringify([actions, resources]));
+  return { Sid: `Project${digest.slice(0, 8)}`, ...allowed(actions, resources) };
+}
+
+/** @returns undefined unless the stacks themselves use this managed policy. */
+export function knownActionsOf(policyArn: string): readonly string[] | undefined {
+  return MANAGED_POLICY_ACTIONS[policyArn.replace(AWS_POLICY_PREFIX, '').replace('service-role/', '')];
+}
+
+/** The actions that a role's inline policies allow, with undefined for `NotAction` and for a deploy-time value. */
+export function inlineActionsOf({ resource }: StackResource): readonly (string | undefined)[] {
+  return asArray(resource.Properties?.['Policies'])
+    .flatMap((inlinePolicy) => [asObject(asObject(inlinePolicy)['PolicyDocument'])['Statement']].flat().map(asObject))
+    .flatMap(({ Effect: effect, Action: action }) => (effect === 'Allow' ? [action].flat() : []))
+    .map((action) => (typeof action === 'string' ? action : undefined));
+}
+
+/** `findUnsupportedRoles` reports the actions that this cannot determine. */
+function actionsOf(role: StackResource): readonly string[] {
+  const managed = managedPoliciesOf(role).flatMap((arn = '') => knownActionsOf(arn) ?? []);
+  return [...inlineActionsOf(role).filter((action) => action !== undefined), ...managed];
 }

@@ -12,6 +12,7 @@ import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { boundaryFiles } from './boundary.ts';
 import { deployPolicyFiles } from './deploy-policy.ts';
 import { applyBoundaryPolicy, applyDeployPolicy, readAccountSetup } from './setup.ts';
+import { explainUnsupportedRoles, requireSupportedRoles } from './unsupported-roles.ts';
 
 const UPLOAD_OUTCOMES = { missing: 'created', outdated: 'updated', current: 'unchanged' } as const;
 
@@ -27,6 +28,8 @@ export const program: Command = new Command('picl-idp deploy-policy')
 
 function writePolicies(json: boolean): void {
   const stacks = synthesizeWorkingTree();
+  const explanation = explainUnsupportedRoles(stacks);
+  if (explanation !== undefined) program.error(`error: ${explanation}`);
   const files = { ...deployPolicyFiles(stacks), ...boundaryFiles(stacks) };
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(path), { recursive: true });
@@ -46,7 +49,9 @@ async function uploadPolicies(name: string, json: boolean): Promise<void> {
   const allStacks = synthesizeWorkingTree({ [BEFORE_BAKE_VARIABLE]: bakesService ? 'service' : '' });
   // `release pipelines` may deploy these although no bake is due.
   const pipelineStacks = allStacks.filter((stack) => isReleaseStack(stack) && stack.account === environment.account);
-  const setup = await readAccountSetup([...stacksOf(allStacks, name), ...pipelineStacks], allStacks);
+  const stacks = [...stacksOf(allStacks, name), ...pipelineStacks];
+  requireSupportedRoles(stacks);
+  const setup = await readAccountSetup(stacks, allStacks);
   await applyDeployPolicy(setup);
   await applyBoundaryPolicy(setup);
   for (const line of [...setup.bootstrapObstacles, ...setup.bootstrapWarnings]) console.error(`warning: ${line}`);

@@ -5,7 +5,8 @@
 
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { roleNamePrefix, secretArn } from '../../lib/names.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf } from '../topology/assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf, type StackResource } from '../topology/assembly.ts';
+import { INSTANCE_PROFILE, managedPoliciesOf, pathOf, ROLE } from '../topology/role-settings.ts';
 import { AURORA_CLUSTER, deployPolicyFile, isSyncStack } from '../topology/stores.ts';
 
 type DeployStatement = Omit<PolicyStatement, 'Resource'> &
@@ -133,6 +134,7 @@ const ROLE_ACTIONS = [
   'iam:UpdateRole',
   'iam:UpdateRoleDescription',
 ];
+const ROLLBACK_ACTIONS = ['iam:DeleteRole', 'iam:DeleteRolePolicy', 'iam:DetachRolePolicy', 'iam:List*RolePolicies'];
 const PROFILE_ACTIONS = [
   'iam:AddRoleToInstanceProfile',
   'iam:CreateInstanceProfile',
@@ -229,22 +231,40 @@ export function deployPolicyText(stacks: readonly AssembledStack[]): string {
 /** Limits IAM actions to roles named after these stacks, and `PassRole` to the services that the templates trust. */
 function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
   // To keep the policy within IAM's size limit, list only the stacks that contain a resource of this type.
-  const prefixes = (type: string) => unique(resourcesOf(stacks, type).map(({ stack }) => rolePrefixOf(stack)));
-  const roles = prefixes('AWS::IAM::Role').map((prefix) => `arn:aws:iam::*:role/${prefix}*`);
-  const profilesFor = (type: string) => prefixes(type).map((prefix) => `arn:aws:iam::*:instance-profile/${prefix}*`);
-  const profiles = profilesFor('AWS::IAM::InstanceProfile');
+  const patternsOf = (entries: readonly StackResource[]) => unique(entries.map((entry) => arnPattern(entry)));
+  const roles = patternsOf(resourcesOf(stacks, ROLE));
+  const profiles = patternsOf(resourcesOf(stacks, INSTANCE_PROFILE));
+  const bakingStacks = stacks.filter((stack) => resourcesOf([stack], BAKE_INFRASTRUCTURE).length > 0);
+  const bakeProfiles = patternsOf(resourcesOf(bakingStacks, INSTANCE_PROFILE));
   const managed = managedPolicies(stacks);
   const passedTo = { StringEquals: { 'iam:PassedToService': trustedServices(stacks) } };
   const attach = ['iam:AttachRolePolicy', 'iam:DetachRolePolicy'];
   return [
     { Sid: 'RolesOfOurStacks', ...allowed([...ROLE_ACTIONS, ...PROFILE_ACTIONS], [...roles, ...profiles]) },
     // AWS's own policy for Image Builder also allows passing the instance profile.
-    { Sid: 'PassThem', ...allowed(['iam:PassRole'], [...roles, ...profilesFor(BAKE_INFRASTRUCTURE)], passedTo) },
+    { Sid: 'PassThem', ...allowed(['iam:PassRole'], [...roles, ...bakeProfiles], passedTo) },
     ...(managed.length === 0
       ? []
       : [{ Sid: 'PoliciesOfAws', ...allowed(attach, roles, { ArnEquals: { 'iam:PolicyARN': managed } }) }]),
     { Sid: 'RolesThatAwsMakes', ...allowed(['iam:CreateServiceLinkedRole'], [LINKED_ROLES]) },
+    ...missingRoleStatements(stacks),
   ];
+}
+
+/**
+ * IAM cannot know the path of a role or profile that does not exist, and authorizes such a call by the name alone.
+ * CloudFormation must get "not found" when it checks for one, and when it rolls back a role's failed creation.
+ */
+function missingRoleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
+  const withPath = resourcesOf(stacks, ROLE, INSTANCE_PROFILE).filter(({ resource }) => pathOf(resource) !== '/');
+  if (withPath.length === 0) return [];
+  const roles = unique(withPath.filter(({ resource }) => resource.Type === ROLE).map((role) => arnPattern(role, '/')));
+  const lookUp = { Sid: 'LookUpMissingRoles', ...allowed(['iam:GetInstanceProfile', 'iam:GetRole'], ['*']) };
+  return roles.length === 0 ? [lookUp] : [lookUp, { Sid: 'DeleteMissingRoles', ...allowed(ROLLBACK_ACTIONS, roles) }];
+}
+
+function arnPattern({ stack, resource }: StackResource, path = pathOf(resource) ?? '/'): string {
+  return `arn:aws:iam::*:${resource.Type === ROLE ? 'role' : 'instance-profile'}${path}${rolePrefixOf(stack)}*`;
 }
 
 function findUsedServices(stacks: readonly AssembledStack[]): readonly Service[] {
@@ -260,19 +280,18 @@ function rolePrefixOf({ name, region, environment }: AssembledStack): string {
 }
 
 function trustedServices(stacks: readonly AssembledStack[]): readonly string[] {
-  const principals = resourcesOf(stacks, 'AWS::IAM::Role').flatMap(({ resource }) =>
-    asArray(asObject(resource.Properties?.['AssumeRolePolicyDocument'])['Statement']).map((statement) =>
-      String(asObject(asObject(statement)['Principal'])['Service']),
-    ),
-  );
+  const principals = resourcesOf(stacks, ROLE)
+    .flatMap(({ resource }) => asArray(asObject(resource.Properties?.['AssumeRolePolicyDocument'])['Statement']))
+    .flatMap((statement) => asObject(asObject(statement)['Principal'])['Service'])
+    .filter((service) => typeof service === 'string');
   // Image Builder receives the build instance's role, which trusts only EC2.
   const bakes = resourcesOf(stacks, BAKE_INFRASTRUCTURE).length > 0;
   return unique([...principals, ...(bakes ? ['imagebuilder.amazonaws.com'] : [])]);
 }
 
 function managedPolicies(stacks: readonly AssembledStack[]): readonly string[] {
-  const roles = resourcesOf(stacks, 'AWS::IAM::Role');
-  return unique(roles.flatMap(({ resource }) => asArray(resource.Properties?.['ManagedPolicyArns']).map(String)));
+  const arns = resourcesOf(stacks, ROLE).flatMap(managedPoliciesOf);
+  return unique(arns.filter((arn) => arn !== undefined));
 }
 
 function usesGetStackOutput(stacks: readonly AssembledStack[]): boolean {

@@ -1,7 +1,13 @@
 /** Generates the IAM policy with which operators run `picl-idp` and the runbook's commands on one environment. */
 
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
-import { globalDatabaseName, journalName, searchDomainArn, sessionDocumentName } from '../../lib/names.ts';
+import {
+  globalDatabaseName,
+  journalName,
+  searchDomainArn,
+  sessionDocumentName,
+  stackRoleArn,
+} from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 export interface OperatorPolicyOptions {
@@ -119,13 +125,13 @@ function shellStatements(environment: Environment): readonly PolicyStatement[] {
 }
 
 function recoveryStatements(environment: Environment): readonly PolicyStatement[] {
-  const { name, account } = environment;
+  const { name } = environment;
   const arns = arnsIn(environment);
   const volumes = arns('ec2', 'volume/*');
   return [
     // Health checks cannot be limited by tag. A backup job is limited by the role that it needs.
     allow({ backup: 'StartBackupJob StartCopyJob', ec2: 'CreateVolume', route53: 'UpdateHealthCheck' }, ['*']),
-    allow({ iam: 'PassRole' }, [`arn:aws:iam::${account}:role/${name}-*`], {
+    allow({ iam: 'PassRole' }, [stackRoleArn(environment, `${name}-*`)], {
       StringEquals: { 'iam:PassedToService': 'backup.amazonaws.com' },
     }),
     allow({ ec2: 'CreateSnapshot CreateTags DeleteTags' }, volumes, isNamedAfter(environment)),

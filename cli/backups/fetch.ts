@@ -15,7 +15,7 @@ import {
   vaultArn,
   vaultName,
 } from '../../lib/backup/names.ts';
-import { VOLUME_TAG } from '../../lib/names.ts';
+import { stackRoleArn, VOLUME_TAG } from '../../lib/names.ts';
 import { primaryRegion, servingRegions } from '../../regions/derived.ts';
 import type { Environment, StoreKind } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';
@@ -169,7 +169,10 @@ async function findOrStartJob(
     RecoveryPointArn: arn,
     SourceBackupVaultName: vaultName(environment, store),
     DestinationBackupVaultArn: destination,
-    IamRoleArn: `arn:aws:iam::${secondAccount(environment)}:role/${fetchRoleName(environment, region)}`,
+    IamRoleArn: stackRoleArn(
+      { ...environment, account: secondAccount(environment) },
+      fetchRoleName(environment, region),
+    ),
     Lifecycle: { DeleteAfterDays: FETCHED_DAYS },
   };
   return (await client.startCopyJob(request, timeoutOptions())).CopyJobId;

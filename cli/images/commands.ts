@@ -19,6 +19,7 @@ import {
   type ImageKind,
 } from '../../regions/derived.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
+import { requireSupportedRoles } from '../account-setup/unsupported-roles.ts';
 import { runCdk } from '../project/child.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { readRecordedImages } from '../project/recorded-images.ts';
@@ -89,6 +90,7 @@ async function deployPipelines(root: string, regions: readonly string[] | undefi
     if (synthesis.assembly === undefined)
       throw new Error(`the templates could not be synthesized:\n${synthesis.messages}`);
     const stacks = locations.map(({ region }) => `release-${region}`);
+    requireSupportedRoles(synthesis.assembly.stacks.filter(({ name }) => stacks.includes(name)));
     // Without `--tags`, the tags in `cdk.json` would replace those of the stacks.
     const options = ['--require-approval', 'never', '--tags', ''];
     await runCdk(['deploy', '--app', assembly, '--exclusively', ...stacks, ...options], printLine);

@@ -3,6 +3,7 @@
  * other section reports.
  */
 
+import { ROLE_METADATA } from '../../lib/names.ts';
 import { pairResources } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import {
@@ -168,7 +169,9 @@ function changedProperties(
   });
 }
 
-/** Returns the resource attributes, such as `DeletionPolicy`, `UpdatePolicy` and `DependsOn`. */
-function attributesOf({ Properties: _, ...attributes }: Resource): TemplateValue {
-  return attributes as Properties;
+/** Returns the resource attributes, such as `DeletionPolicy` and `DependsOn`, without metadata that other lines report. */
+function attributesOf({ Properties: _, Metadata: metadata = {}, ...attributes }: Resource): TemplateValue {
+  const reportedKeys: readonly string[] = Object.values(ROLE_METADATA);
+  const unreported = Object.entries(metadata).filter(([key]) => !reportedKeys.includes(key));
+  return { ...attributes, ...(unreported.length > 0 && { Metadata: Object.fromEntries(unreported) }) } as Properties;
 }

@@ -3,6 +3,7 @@
  * of how they are grouped into statements.
  */
 
+import { boundaryGrants } from '../account-setup/boundary.ts';
 import { formatLocations, formatNames } from '../plan/labels.ts';
 import { type AssembledStack, keyOf, type StackResource } from '../topology/assembly.ts';
 import type { Topology } from '../topology/model.ts';
@@ -44,6 +45,7 @@ interface Grant {
 }
 
 const BOUNDARY = 'is limited by the permissions boundary';
+const BOUNDARY_TITLE = 'the permissions boundary of all roles';
 const MANAGED_POLICY = 'has the managed policy';
 const ATTACHMENT_PREFIXES = [BOUNDARY, MANAGED_POLICY];
 
@@ -67,7 +69,9 @@ export function permissionChanges(
       resources: [],
     }),
   );
-  return [...attachmentChanges, ...changes.filter((change) => !isAttached(change))];
+  const isOfBoundary = ({ who }: PermissionChange) => who === BOUNDARY_TITLE;
+  const otherChanges = changes.filter((change) => !isAttached(change) && !isOfBoundary(change));
+  return [...changes.filter(isOfBoundary), ...attachmentChanges, ...otherChanges];
 }
 
 /** Returns the keys of the roles and resources that `permissionChanges` reports. */
@@ -109,7 +113,20 @@ function listGrants({ stacks, values }: Topology): readonly Grant[] {
       expandStatement(statement, resourceTitle(statements, { ...policyOwner, attribute: 'Ref' }), policyOwner),
     ),
   );
-  return [...roleGrants, ...resourceGrants];
+  return [...stacks.flatMap(listBoundaryGrants), ...roleGrants, ...resourceGrants];
+}
+
+/** The ARNs are printed in full, because they name resources outside the environment. */
+function listBoundaryGrants(stack: AssembledStack): readonly Grant[] {
+  return boundaryGrants([stack]).flatMap(({ actions, resources }) =>
+    actions.flatMap((action) =>
+      resources.map((resource) => ({
+        right: { who: BOUNDARY_TITLE, rule: 'also allows', action, resource, conditions: '' },
+        stack,
+        source: stack.name,
+      })),
+    ),
+  );
 }
 
 function missingIn(grants: readonly Grant[], others: readonly Grant[]): readonly Grant[] {
@@ -146,7 +163,8 @@ function diffGrants(
   const otherOwners = new Set(others.map(ownerKey));
   const changedGrants = missingIn(grants, others);
   // A removed role or resource gets one line instead of a list of its permissions.
-  const isOwnerRemoved = (grant: Grant) => change === 'removed' && !otherOwners.has(ownerKey(grant));
+  const isOwnerRemoved = (grant: Grant) =>
+    change === 'removed' && grant.right.who !== BOUNDARY_TITLE && !otherOwners.has(ownerKey(grant));
   const locatedPermissions = distinctPermissions(
     changedGrants.filter((grant) => !isOwnerRemoved(grant)),
     allStacks,

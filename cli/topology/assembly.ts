@@ -22,6 +22,7 @@ export interface Resource {
   readonly DeletionPolicy?: string;
   readonly UpdateReplacePolicy?: string;
   readonly UpdatePolicy?: Properties;
+  readonly Metadata?: Properties;
 }
 
 export interface Template {

@@ -6,6 +6,7 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { accountItself, allowedTo, type PolicyStatement, policy } from '../machine/policy.ts';
+import { roleNamePrefix, stackRoleArn } from '../names.ts';
 import { retainWith } from '../retention.ts';
 import { BOX_BACKUP_KEY, boxBucketName, RETENTION_DAYS } from './names.ts';
 
@@ -63,8 +64,8 @@ export class BoxBucket extends Construct {
     acknowledge(bucket, { 'AwsSolutions-S1': 'The bucket policy lets only the box read a backup.' });
     const bucketArn = bucket.attrArn;
     // CloudFormation truncates a long stack name in the role's name. The deploy policy relies on the same prefix.
-    const rolePrefix = `${environment.name}-${region}-box-`.slice(0, 20);
-    const boxRole = { 'aws:PrincipalArn': `arn:aws:iam::${environment.account}:role/${rolePrefix}*` };
+    const rolePrefix = roleNamePrefix(`${environment.name}-${region}-box`);
+    const boxRole = { 'aws:PrincipalArn': stackRoleArn(environment, `${rolePrefix}*`) };
     const deny = { Effect: 'Deny', Principal: '*', Resource: [bucketArn, `${bucketArn}/*`] } as const;
     const statements: PolicyStatement[] = [
       { ...deny, Sid: 'TlsOnly', Action: 's3:*', Condition: { Bool: { 'aws:SecureTransport': 'false' } } },

@@ -82,6 +82,7 @@ export class CopiesStack extends Stack {
     ];
     new CfnRole(this, 'FetchRole', {
       roleName: fetchRoleName(environment, region),
+      path: environment.security?.rolePath,
       description: `copies backups back to ${environment.name}`,
       assumeRolePolicyDocument: assumedBy('backup.amazonaws.com'),
       policies: [{ policyName: 'fetch', policyDocument: policy(statements) }],

@@ -12,6 +12,7 @@ import { Cluster } from '../cluster/cluster.ts';
 import { AccountEvents } from '../events/account-events.ts';
 import { InstanceRole } from '../machine/instance-role.ts';
 import { OperatorsTopic } from '../monitoring/operators-topic.ts';
+import { stackRoleArn } from '../names.ts';
 import { RegionEndpoints } from '../network/region-endpoints.ts';
 import { RegionNetwork } from '../network/region-network.ts';
 import { type Reach, subnetKinds } from '../network/subnets.ts';
@@ -86,8 +87,11 @@ export function importResources(
       const { roleName } = required('role', firstOf(InstanceRole, serviceNamed(service).node.findAll()));
       // Inline policies of the same name would overwrite each other if two stacks granted to the role.
       const defaultPolicyName = Names.uniqueResourceName(imports, { maxLength: 100 });
+      const hasPath = environment.security?.rolePath !== undefined;
       return childOf(imports, `${service}Role`, (id) =>
-        Role.fromRoleName(imports, id, roleName, { defaultPolicyName }),
+        hasPath
+          ? Role.fromRoleArn(imports, id, stackRoleArn(environment, roleName), { defaultPolicyName })
+          : Role.fromRoleName(imports, id, roleName, { defaultPolicyName }),
       );
     },
     securityGroup: (name) => {

@@ -2,7 +2,7 @@
 
 import type { Environment } from '../../regions/schema.ts';
 import { type PolicyStatement, policy } from '../machine/policy.ts';
-import { roleNamePrefix, SECRET_READER_TAG } from '../names.ts';
+import { roleNamePrefix, SECRET_READER_TAG, stackRoleArn } from '../names.ts';
 import type { SecretDeclaration } from './declarations.ts';
 
 /** The statement from which `picl-idp deploy` reads who may use the secrets. */
@@ -50,7 +50,9 @@ export function secretPolicy(environment: Environment, secret: SecretDeclaration
   const executionRoles = regions.map(({ name }) => `cdk-${qualifier}-cfn-exec-role-${account}-${name}`);
   const namedRoles = [...operators, ...deployers, ...executionRoles].map(roleArn);
   const stackRoles = [
-    ...new Set(regions.map(({ name }) => roleArn(`${roleNamePrefix(`${environment.name}-${name}`)}*`))),
+    ...new Set(
+      regions.map(({ name }) => stackRoleArn(environment, `${roleNamePrefix(`${environment.name}-${name}`)}*`)),
+    ),
   ];
   const readerTag = `aws:PrincipalTag/${SECRET_READER_TAG}`;
   // Replicas get a copy of the policy, so `*` stands for the secret in every region.

@@ -7,7 +7,7 @@ import type { Construct } from 'constructs';
 import { accountsSharingImages, type BakeLocation, bakeLocations } from '../../regions/derived.ts';
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { applyBoundary } from '../access-control.ts';
+import { applyBoundary, applyRoleSettings, type RoleSettings } from '../access-control.ts';
 import { BakeAccess } from '../image/bake-access.ts';
 import { BakeNetwork } from '../image/bake-network.ts';
 import { ImagePipeline } from '../image/image-build.ts';
@@ -33,7 +33,19 @@ export function createReleases(
     // One role without the boundary would be enough for a deployer to gain any permission in the account.
     if (environments.some(({ account, security }) => account === location.account && security?.permissionsBoundary))
       applyBoundary(stack);
+    applyRoleSettings(stack, bakeRoleSettings(environments, location));
   }
+}
+
+/** Merges the settings of the account's environments. The first path wins. */
+function bakeRoleSettings(environments: readonly Environment[], location: BakeLocation): RoleSettings {
+  const settings = environments.flatMap(({ account, security }) => (account === location.account && security) || []);
+  const isExtended = settings.some(({ boundaryAllows }) => boundaryAllows !== undefined);
+  return {
+    rolePath: settings.find(({ rolePath }) => rolePath !== undefined)?.rolePath,
+    managedPolicies: settings.flatMap(({ managedPolicies = [] }) => managedPolicies),
+    boundaryAllows: isExtended ? settings.flatMap(({ boundaryAllows = [] }) => boundaryAllows) : undefined,
+  };
 }
 
 /** Merges the tags of the account's environments that use recorded AMIs. For a duplicate key, the first value wins. */

@@ -673,6 +673,20 @@ const EXAMPLES: readonly Example[] = [
     ],
   },
   {
+    broken: 'managed-policy-account',
+    changes: { 'dev.security': { managedPolicies: ['arn:aws:iam::999999999999:policy/agent'] } },
+    faults: [
+      `dev.security.managedPolicies[0]: got "arn:aws:iam::999999999999:policy/agent", a managed policy must belong to AWS or to the environment's account (111111111111)`,
+    ],
+  },
+  {
+    broken: 'boundary-allows-needs-boundary',
+    changes: { 'dev.security': { boundaryAllows: [] } },
+    faults: [
+      'dev.security.boundaryAllows: got [], boundaryAllows extends the boundary of this project, so it needs permissionsBoundary',
+    ],
+  },
+  {
     broken: 'images-recorded',
     changes: { 'prod.images': 'built' },
     faults: [

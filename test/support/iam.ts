@@ -8,6 +8,7 @@ import {
   type StackResource,
   type TemplateValue,
 } from '../../cli/topology/assembly.ts';
+import { pathOf } from '../../cli/topology/role-settings.ts';
 import { createValueResolver, type Target } from '../../cli/topology/values.ts';
 import {
   evaluateRequest,
@@ -99,7 +100,8 @@ export function arnOf({ stack, id, resource }: StackResource): string {
   const location = `${stack.region}:${stack.account}`;
   const [, service = '', type = ''] = resource.Type.split('::');
   const arns: Readonly<Record<string, string>> = {
-    'AWS::IAM::Role': `iam::${stack.account}:role/${name('RoleName')}`,
+    'AWS::IAM::Role': `iam::${stack.account}:role${pathOf(resource)}${name('RoleName')}`,
+    'AWS::IAM::InstanceProfile': `iam::${stack.account}:instance-profile${pathOf(resource)}${name('InstanceProfileName')}`,
     'AWS::S3::Bucket': `s3:::${name('BucketName')}`,
     'AWS::SNS::Topic': `sns:${location}:${name('TopicName')}`,
     'AWS::SQS::Queue': `sqs:${location}:${name('QueueName')}`,

@@ -84,15 +84,13 @@ describe('the boundary', () => {
     expect(access(boundedAdministrator(), action, resource)).toBe(verdict),
   );
 
-  test('denies IAM actions even if a template asks for them, and rejects an unknown managed policy', () => {
+  test('denies IAM actions even if a template asks for them', () => {
     const withRole = (properties: object) =>
       changedStacks(stacksOf(stacks, 'hardened'), 'hardened-us-east-1-services', (template) => {
         Object.assign(resourceIn(template, 'AWS::IAM::Role', 'Webhead').Properties, properties);
       });
     const Policies = [{ PolicyDocument: { Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }] } }];
     expect(access(boundedAdministrator(withRole({ Policies })), 'iam:CreateUser', '*')).toBe('denied by boundary');
-    const ManagedPolicyArns = ['arn:aws:iam::aws:policy/AdministratorAccess'];
-    expect(() => boundaryStatements(withRole({ ManagedPolicyArns }))).toThrow('MANAGED_POLICY_ACTIONS');
   });
 });
 

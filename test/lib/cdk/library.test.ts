@@ -57,6 +57,15 @@ test("the stacks are a clone's, whatever the app's flags, metadata options, boot
   expect(assemble(app)).toEqual(assemble(clone));
 });
 
+test("an imported role's ARN has the role path, and its name does not", () => {
+  const app = newApp();
+  const idp = addIdentityService(app, { environments: [{ ...dev, security: { rolePath: '/workloads/' } }] });
+  const stack = new Stack(app, 'Extras', { env: envOf(dev) });
+  const { roleArn, roleName } = idp.importResources(stack, 'dev').role('box');
+  expect(roleArn).toBe(`arn:aws:iam::111111111111:role/workloads/${roleName}`);
+  expect(roleName).not.toContain('workloads');
+});
+
 test('a box needs six fields, and gets the templates of its complete definition', () => {
   const { name, account, publicZone, operatorsMailbox, shape } = dev;
   const zone = { name: 'us-east-1d', id: 'use1-az4' };

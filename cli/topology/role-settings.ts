@@ -1,0 +1,42 @@
+/** Reads the properties of a template's IAM roles that the generated policies depend on. */
+
+import { type BoundaryGrant, ROLE_METADATA } from '../../lib/names.ts';
+import { asArray, asObject, type Resource, type StackResource, type TemplateValue } from './assembly.ts';
+
+export const ROLE = 'AWS::IAM::Role';
+export const INSTANCE_PROFILE = 'AWS::IAM::InstanceProfile';
+
+/** The path of a role or instance profile. Undefined if it is not a literal. */
+export function pathOf({ Properties: properties = {} }: Resource): string | undefined {
+  const { Path: path = '/' } = properties;
+  return typeof path === 'string' ? path : undefined;
+}
+
+/** The `security.rolePath` of the role's environment. An Aspect may have given the role another path. */
+export function configuredPathOf({ Metadata: metadata }: Resource): string {
+  return String(metadata?.[ROLE_METADATA.path] ?? '/');
+}
+
+/** The `security.boundaryAllows` of the role's environment, if it is set. */
+export function boundaryGrantsOf({ Metadata: metadata }: Resource): readonly BoundaryGrant[] | undefined {
+  return metadata?.[ROLE_METADATA.boundaryAllows] as readonly BoundaryGrant[] | undefined;
+}
+
+/** The ARNs of a role's managed policies, with undefined for one that only CloudFormation can resolve. */
+export function managedPoliciesOf({ stack, resource }: StackResource): readonly (string | undefined)[] {
+  const pseudoParameters: Readonly<Record<string, string>> = {
+    'AWS::AccountId': stack.account,
+    'AWS::Partition': 'aws',
+    'AWS::Region': stack.region,
+  };
+  const resolve = (value: TemplateValue): string | undefined => {
+    if (typeof value === 'string') return value.includes('{{resolve:') ? undefined : value;
+    const { Ref: ref, 'Fn::Join': join } = asObject(value);
+    if (join === undefined) return pseudoParameters[String(ref)];
+    const [separator, parts] = asArray(join);
+    const texts = Array.isArray(parts) ? parts.map(resolve) : [undefined];
+    return texts.includes(undefined) ? undefined : texts.join(String(separator));
+  };
+  const arns = resource.Properties?.['ManagedPolicyArns'] ?? [];
+  return Array.isArray(arns) ? arns.map(resolve) : [undefined];
+}

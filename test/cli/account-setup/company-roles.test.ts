@@ -1,0 +1,207 @@
+/** Tests a role path, added managed policies and an extended boundary, and the changes of roles that are refused. */
+
+import { describe, expect, test } from '@jest/globals';
+import { boundaryRequirement, boundaryStatements } from '../../../cli/account-setup/boundary.ts';
+import { deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
+import { operatorPolicy } from '../../../cli/account-setup/operator-policy.ts';
+import { covers, mergeStatements, type Statement } from '../../../cli/account-setup/policy-document.ts';
+import { explainUnsupportedRoles } from '../../../cli/account-setup/unsupported-roles.ts';
+import { findRoleRefusals } from '../../../cli/guard/roles.ts';
+import { readAssembly, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
+import { createTopology } from '../../../lib/stacks/topology.ts';
+import { readEnvironments } from '../../../regions/environments.ts';
+import type { Environment } from '../../../regions/schema.ts';
+import { fixtureEnvironment } from '../../fixtures/environments.ts';
+import { errorsAfter } from '../../regions/changed-environments.ts';
+import { emptyApp } from '../../support/construct-stack.ts';
+import { access, administrator } from '../../support/iam.ts';
+import { asStatements, backupVerdict, deployVerdicts, refusedIn } from '../../support/role-access.ts';
+import { sharedStacks } from '../../support/topology/assembly.ts';
+import { changedStacks, resourceIn } from '../../support/topology/changed.ts';
+import { reviewText, sectionsOf } from '../review/support/review-text.ts';
+
+const ACCOUNT = '111111111111';
+const BOX = 'dev-us-east-1-box';
+const AGENT_POLICY = 'arn:aws:iam::aws:policy/CloudWatchAgentServerPolicy';
+const GRANT = { actions: ['s3:GetObject', 'ssm:*'], resources: ['arn:aws:s3:::agents/*'] };
+const PATH_AND_POLICY = { permissionsBoundary: true, rolePath: '/workloads/', managedPolicies: [AGENT_POLICY] };
+
+const boxWith = (security: Environment['security']): Environment => ({
+  ...fixtureEnvironment('dev'),
+  keepsData: true,
+  images: 'recorded',
+  security,
+});
+
+function synthesize(environment: Environment) {
+  const app = emptyApp();
+  const environments = readEnvironments([environment], { service: [], ring: [] }, {});
+  createTopology(app, environments, { folder: 'regions', contentHash: '0'.repeat(64) });
+  return readAssembly(app.synth().directory);
+}
+
+const environment = boxWith({ ...PATH_AND_POLICY, boundaryAllows: [GRANT] });
+const stacks = synthesize(environment);
+const plain = synthesize(boxWith({ permissionsBoundary: true }));
+const withBoxRole = (properties: object, from = plain) =>
+  changedStacks(from, BOX, (template) => {
+    Object.assign(resourceIn(template, 'AWS::IAM::Role', 'ssmmessages').Properties, properties);
+  });
+
+describe('with a role path and a managed policy', () => {
+  const identity = asStatements([...deployPolicy(stacks).Statement, ...boundaryRequirement(ACCOUNT)]);
+
+  test('every role has the path, and those of instances have the policy', () => {
+    const roles = resourcesOf(stacks, 'AWS::IAM::Role').map(({ id, resource: { Properties: properties = {} } }) => [
+      id.slice(0, -8),
+      properties['Path'],
+      String(properties['ManagedPolicyArns']).includes(AGENT_POLICY),
+    ]);
+    expect(roles).toEqual([
+      ['FlowLogRole', '/workloads/', false],
+      ['BoxMachineRole', '/workloads/', true],
+      ['ServiceRecipeRole', '/workloads/', true],
+    ]);
+    expect(explainUnsupportedRoles(stacks)).toBeUndefined();
+  });
+
+  test('CloudFormation can create and pass every role, which the policy without the path forbids', () => {
+    expect(refusedIn(deployVerdicts(stacks, identity))).toEqual([]);
+    const verdicts = deployVerdicts(stacks, asStatements(deployPolicy(plain).Statement));
+    expect(refusedIn(verdicts)).toHaveLength(17);
+  });
+
+  test.each([
+    ['iam:CreateRole', `role/${BOX}-Role`, 'not allowed by identity'],
+    ['iam:CreateRole', `role/other/${BOX}-Role`, 'not allowed by identity'],
+    ['iam:CreateRole', 'role/workloads/payroll', 'not allowed by identity'],
+    ['iam:DeleteRole', 'role/payroll', 'not allowed by identity'],
+    // IAM authorizes calls on a missing role without its path.
+    ['iam:GetRole', `role/${BOX}-Role`, 'allowed'],
+    ['iam:DeleteRole', `role/${BOX}-Role`, 'allowed'],
+  ])('%s on %s is %s', (action, resource, verdict) => {
+    const caller = { ...administrator(ACCOUNT), identity: asStatements(deployPolicy(stacks).Statement) };
+    expect(access(caller, action, `arn:aws:iam::${ACCOUNT}:${resource}`)).toBe(verdict);
+  });
+
+  test('the box can write its backup, and a role of the same name outside the path cannot', () => {
+    const box = stacksOf(stacks, 'dev');
+    expect(backupVerdict(box)).toBe('allowed');
+    expect(backupVerdict(box, { id: `arn:aws:iam::${ACCOUNT}:role/${BOX}-BoxRole` })).toBe('denied by resource');
+  });
+
+  test('an operator can pass the backup role', () => {
+    const { Statement } = operatorPolicy(environment, { deploys: false, qualifier: 'piclidp' });
+    const operator = { ...administrator(ACCOUNT), identity: asStatements(Statement) };
+    const context = { 'iam:PassedToService': 'backup.amazonaws.com' };
+    const role = `arn:aws:iam::${ACCOUNT}:role/workloads/dev-us-east-1-data-BackupRole`;
+    expect(access(operator, 'iam:PassRole', role, { context })).toBe('allowed');
+  });
+});
+
+describe('an extended boundary', () => {
+  const verdictUnder = (boundary: unknown, action: string, resource: string) =>
+    access({ ...administrator(ACCOUNT), boundary: asStatements(boundary) }, action, resource, {
+      context: { 'aws:ResourceAccount': ACCOUNT },
+    });
+
+  test.each([
+    ['s3:GetObject', 'arn:aws:s3:::agents/falcon.deb', 'allowed'],
+    ['s3:GetObject', 'arn:aws:s3:::payroll/2026', 'not allowed by boundary'],
+    ['ssm:SendCommand', 'arn:aws:s3:::agents/falcon.deb', 'denied by boundary'],
+  ])('%s on %s is %s', (action, resource, verdict) =>
+    expect(verdictUnder(boundaryStatements(stacks), action, resource)).toBe(verdict),
+  );
+
+  test("needs an update, which does not combine one entry's actions with another's resources", () => {
+    const other = { actions: ['s3:PutObject'], resources: ['arn:aws:s3:::reports/*'] };
+    const deployed = boundaryStatements(stacks) as readonly Statement[];
+    const needed = boundaryStatements(synthesize(boxWith({ ...PATH_AND_POLICY, boundaryAllows: [other] })));
+    expect(covers(deployed, needed)).toBe(false);
+    const merged = mergeStatements(deployed, needed);
+    expect(verdictUnder(merged, 's3:PutObject', 'arn:aws:s3:::reports/1')).toBe('allowed');
+    expect(verdictUnder(merged, 's3:PutObject', 'arn:aws:s3:::agents/1')).toBe('not allowed by boundary');
+  });
+
+  test('is a wider permission in the review', () => {
+    const review = reviewText(plain, stacks);
+    expect(sectionsOf(review)['IAM permissions']?.[1]).toMatch(
+      /^\+ the permissions boundary of all roles also allows s3:GetObject, ssm:\* on arn:aws:s3:::agents\/\* /,
+    );
+    expect(review).toContain('npx picl-idp deploy-policy --upload dev');
+    expect(review).not.toContain('Metadata');
+  });
+});
+
+describe('a change by an Aspect', () => {
+  const awsPolicy = { 'Fn::Join': ['', ['arn:', { Ref: 'AWS::Partition' }, ':iam::aws:policy/ReadOnlyAccess']] };
+
+  test.each([
+    [{ Path: '/workloads/' }, 'has the path /workloads/. ', 'security.rolePath'],
+    [{ Path: { Ref: 'Path' } }, 'has a path that is not a literal', 'security.rolePath'],
+    [{ RoleName: 'acme-box' }, 'has the name acme-box', `start it with ${BOX}-.`],
+    [{ ManagedPolicyArns: [{ Ref: 'Policy' }] }, 'has a managed policy whose ARN is not known', 'write its ARN out'],
+    [{ ManagedPolicyArns: [awsPolicy] }, 'has the managed policy arn:aws:iam::aws:policy/ReadOnly', 'boundaryAllows'],
+    [
+      { Policies: [{ PolicyDocument: { Statement: { Effect: 'Allow', NotAction: 'iam:*' } } }] },
+      'has an inline policy that does not list its actions',
+      'boundaryAllows',
+    ],
+  ])('%j is refused with the resource and a remedy, also by the guard', (properties, what, remedy) => {
+    const after = withBoxRole(properties);
+    const explanation = explainUnsupportedRoles(after);
+    expect(explanation).toMatch(new RegExp(`^  ${BOX}/BoxMachineRole\\w{8} ${what}`, 'm'));
+    expect(explanation).toContain(remedy);
+    expect(findRoleRefusals({ before: plain, after })).toMatchObject([{ isBreaking: true }]);
+  });
+
+  test('is followed if it adds a managed policy that the boundary has been extended for', () => {
+    const after = withBoxRole({ ManagedPolicyArns: [awsPolicy] }, stacks);
+    expect(explainUnsupportedRoles(after)).toBeUndefined();
+    expect(refusedIn(deployVerdicts(after, asStatements(deployPolicy(after).Statement)))).toEqual([]);
+  });
+
+  test('is refused if it adds an IAM resource that the deploy policy cannot create', () => {
+    const after = changedStacks(plain, BOX, ({ Resources }) => {
+      Resources['Agent'] = { Type: 'AWS::IAM::ManagedPolicy', Properties: {} };
+    });
+    expect(explainUnsupportedRoles(after)).toContain(`${BOX}/Agent is an AWS::IAM::ManagedPolicy.`);
+  });
+});
+
+test('an action that the boundary denies is refused', () => {
+  const boundaryAllows = [{ actions: ['iam:PassRole'], resources: ['*'] }];
+  expect(explainUnsupportedRoles(synthesize(boxWith({ permissionsBoundary: true, boundaryAllows })))).toContain(
+    'asks the permissions boundary for iam:PassRole',
+  );
+});
+
+test('the guard refuses a new path under running instances, but not before the first bake', () => {
+  const refusalsAfterMoving = (name: string) => {
+    const after = changedStacks(sharedStacks(), name, ({ Resources }) => {
+      for (const { Type, Properties } of Object.values(Resources))
+        if (Type === 'AWS::IAM::InstanceProfile') Properties['Path'] = '/workloads/';
+    });
+    return findRoleRefusals({ before: sharedStacks(), after }).map(({ resource, what }) => `${resource} ${what}`);
+  };
+  expect(refusalsAfterMoving('prod-us-east-1-data')).toEqual([
+    'prod-us-east-1-data changes the path of its roles from / to /workloads/',
+  ]);
+  expect(findRoleRefusals({ before: plain, after: stacks })).toEqual([]);
+});
+
+test.each([
+  ['rolePath', 'workloads', 'rolePath: got "workloads", must be a path of up to 64 characters that starts and ends'],
+  ['rolePath', '/*/', 'rolePath: got "/*/", must be a path'],
+  ['rolePath', '/aws-service-role/', 'rolePath: got "/aws-service-role/", must be a path'],
+  ['managedPolicies', ['ReadOnlyAccess'], 'managedPolicies[0]: got "ReadOnlyAccess", must be the ARN of a managed'],
+  [
+    'boundaryAllows',
+    [{ actions: ['*'], resources: ['*'] }],
+    'boundaryAllows[0].actions[0]: got "*", must be an action',
+  ],
+])('security.%s rejects %j', (field, value, message) =>
+  expect(errorsAfter({ 'dev.security': { permissionsBoundary: true, [field]: value } })).toEqual([
+    expect.stringContaining(`dev.security.${message}`),
+  ]),
+);
