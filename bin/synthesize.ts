@@ -3,13 +3,15 @@
 import { App, Validations } from 'aws-cdk-lib';
 import { buildRelease } from '../cli/release/build.ts';
 import type { Release } from '../lib/image/machine-image.ts';
+import { readImageComponents } from '../regions/image-components.ts';
 import { readImagePatch } from '../regions/image-patch.ts';
 
 /** @param createStacks adds the stacks to the app. Their instances run `release`. */
 export async function synthesize(createStacks: (app: App, release: Release) => void): Promise<void> {
   const root = process.cwd();
   const imagePatch = readImagePatch(root);
-  const release = buildRelease({ root, releases: `${root}/dist` });
+  const imageComponents = readImageComponents(root);
+  const release = { ...buildRelease({ root, releases: `${root}/dist` }), imageComponents };
   // Stack traces and tree metadata are disabled because they slow down synthesis. Stack traces also contain the
   // checkout's path, which makes the output irreproducible. Nothing uses the tree metadata.
   const context = { 'aws:cdk:disable-creation-stack-traces': true };

@@ -6,6 +6,7 @@ import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { packagedRelease } from '../../lib/package-root.ts';
 import type { ImageKind } from '../../regions/derived.ts';
+import { readImageComponents } from '../../regions/image-components.ts';
 import { readImagePatch } from '../../regions/image-patch.ts';
 import type { BakedRelease } from '../project/recorded-images.ts';
 import { findDependentProject } from '../project/root.ts';
@@ -23,7 +24,12 @@ export function currentContentHashes(
 ): Readonly<Record<ImageKind, string>> {
   // `folder` can be empty: hashing needs only the release's hash, and only a deploy reads the release directory. `ring`
   // is the Cassandra image.
-  const release = { folder: '', contentHash: releaseHash(root), imagePatch: readImagePatch(root) };
+  const release = {
+    folder: '',
+    contentHash: releaseHash(root),
+    imagePatch: readImagePatch(root),
+    imageComponents: readImageComponents(root),
+  };
   const { service, ring } = imagesOf(release, sharedWith);
   return { service: service.contentHash, ring: ring.contentHash };
 }

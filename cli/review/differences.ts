@@ -16,6 +16,9 @@ export interface Difference {
 /** The maximum length of a value that is shown. Longer values are easier to read in `cdk diff`. */
 const VALUE_LENGTH_MAX = 60;
 
+/** Captures an ARN's account and resource. */
+const ARN = /^arn:aws:[a-z0-9-]+:[a-z0-9-]+:(\w[\w-]*):(\S+)$/;
+
 /** Returns at least one difference unless the values are equal. */
 export function differences(
   before: TemplateValue | undefined,
@@ -23,11 +26,32 @@ export function differences(
   path = '',
 ): readonly Difference[] {
   if (isDeepStrictEqual(before, after)) return [];
+  const listed = arnChanges(before, after);
+  if (listed !== undefined) return [{ path, values: listed }];
   const nested = nestedDifferences(before, after, path);
   if (nested.length > 0) return nested;
   const [from, to] = [before, after].map(formatShortValue);
   if (from !== undefined && to !== undefined && from !== to) return [{ path, values: `${from} -> ${to}` }];
   return [{ path, values: before === undefined ? 'is new' : after === undefined ? 'is removed' : 'changes' }];
+}
+
+/**
+ * Names what a list gains and loses, if those items are ARNs, such as an alarm's topics or a recipe's components. The
+ * region is left out, so that all regions share a line.
+ */
+function arnChanges(before: TemplateValue | undefined, after: TemplateValue | undefined): string | undefined {
+  if (!Array.isArray(before) || !Array.isArray(after)) return undefined;
+  const arnsOnlyIn = (items: readonly TemplateValue[], others: readonly TemplateValue[]) =>
+    items
+      .filter((item) => !others.some((other) => isDeepStrictEqual(item, other)))
+      .map((item) => asObject(item)['ComponentArn'] ?? item)
+      .map((arn) => (typeof arn === 'string' ? ARN.exec(arn)?.slice(1).join(':') : undefined));
+  const changes = Object.entries({ gains: arnsOnlyIn(after, before), loses: arnsOnlyIn(before, after) });
+  const allArns = changes.flatMap(([, arns]) => arns);
+  // An ARN on both sides means that only its parameters differ.
+  if (allArns.includes(undefined) || new Set(allArns).size < allArns.length) return undefined;
+  const texts = changes.filter(([, arns]) => arns.length > 0).map(([verb, arns]) => `${verb} ${arns.join(', ')}`);
+  return texts.join(' and ') || undefined;
 }
 
 function nestedDifferences(

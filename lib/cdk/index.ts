@@ -5,6 +5,7 @@ import { isAbsolute, join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type Environments, readEnvironments, readEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import { readImageComponents } from '../../regions/image-components.ts';
 import { readImagePatch } from '../../regions/image-patch.ts';
 import { NO_RECORDED_IMAGES, readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
 import { packagedRelease } from '../package-root.ts';
@@ -22,7 +23,8 @@ export interface IdentityServiceProps {
   /** All environments of the project, because those with recorded images share the stacks that bake them. */
   readonly environments: readonly EnvironmentProps[];
   /**
-   * The absolute path of the folder with `cdk.json`. Bakes and `release patch` write to its `regions` folder.
+   * The absolute path of the folder with `cdk.json`. Bakes and `release patch` write to its `regions` folder,
+   * which also holds `image-components.json`.
    * @default - the working directory; required if an environment has `images: 'recorded'`
    */
   readonly projectRoot?: string;
@@ -78,7 +80,8 @@ export function addIdentityService(app: App, props: IdentityServiceProps): Ident
   useSeparateBootstrap(app);
   // The CDK CLI and the commands run the app in the folder with cdk.json.
   const imagePatch = readImagePatch(props.projectRoot ?? '.');
-  createTopology(app, loaded, { ...packagedRelease(), imagePatch });
+  const imageComponents = readImageComponents(props.projectRoot ?? '.');
+  createTopology(app, loaded, { ...packagedRelease(), imagePatch, imageComponents });
   const stacks = app.node.children.filter((child) => child instanceof BaseStack);
   mkdirSync(app.outdir, { recursive: true });
   writeFileSync(join(app.outdir, STACK_LIST_FILE), JSON.stringify(stacks.map(({ artifactId }) => artifactId)));

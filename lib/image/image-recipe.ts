@@ -7,6 +7,7 @@ import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { Asset } from 'aws-cdk-lib/aws-s3-assets';
 import { AssetHashType } from 'aws-cdk-lib/core';
 import { Construct } from 'constructs';
+import { componentArnIn, type ProjectComponent } from '../../regions/image-components.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { allowed, assumedBy, policy } from '../machine/policy.ts';
 import { RELEASE_PARAMETERS } from './component-document.ts';
@@ -18,7 +19,7 @@ import {
   imageTags,
   pipelineName,
 } from './image-names.ts';
-import type { MachineImage } from './machine-image.ts';
+import { CLEAN_UP_STEP, type MachineImage } from './machine-image.ts';
 
 const ROOT_DEVICE = '/dev/sda1';
 const LOG_RETENTION_DAYS = 30;
@@ -75,16 +76,21 @@ export class ImageRecipe extends Construct {
       { name: RELEASE_PARAMETERS.url, value: [release.s3ObjectUrl] },
       { name: RELEASE_PARAMETERS.owner, value: [Stack.of(this).account] },
     ];
-    const components = image.components.map((component) => {
+    const { imagePatch, imageComponents = [] } = image.release;
+    const projectComponents = imageComponents.map((component) => configurationOf(component, Stack.of(this).region));
+    const components = image.components.flatMap((component) => {
       const { attrArn } = new CfnComponent(this, `Component-${component.name}`, {
         name: `${name}-${component.name}-${component.contentHash.slice(0, HASH_PREFIX_LENGTH)}`,
         version: '1.0.0',
         platform: 'Linux',
         data: component.document,
       });
-      return { componentArn: attrArn, ...(component.takesRelease ? { parameters: releaseParameters } : {}) };
+      const configuration = {
+        componentArn: attrArn,
+        ...(component.takesRelease ? { parameters: releaseParameters } : {}),
+      };
+      return component.name === CLEAN_UP_STEP ? [...projectComponents, configuration] : [configuration];
     });
-    const { imagePatch } = image.release;
     this.recipeArn = new CfnImageRecipe(this, 'Recipe', {
       name: `${name}-${image.contentHash.slice(0, HASH_PREFIX_LENGTH)}`,
       version: '1.0.x',
@@ -160,6 +166,17 @@ export class ImageRecipe extends Construct {
     );
     return new CfnInstanceProfile(this, 'Profile', { roles: [role.ref] }).ref;
   }
+}
+
+function configurationOf(component: ProjectComponent, region: string): CfnImageRecipe.ComponentConfigurationProperty {
+  const componentArn = componentArnIn(component, region);
+  if (componentArn === undefined) throw new RangeError(`the component ${component.arns[0]} has no ARN in ${region}`);
+  const values = component.parameters ?? {};
+  // Sorted like the content hash, because a changed recipe needs a new name. Image Builder rejects an empty list.
+  const parameters = Object.keys(values)
+    .sort()
+    .map((name) => ({ name, value: [values[name] ?? ''] }));
+  return { componentArn, ...(parameters.length === 0 ? {} : { parameters }) };
 }
 
 const MANAGED_POLICY_REASON =

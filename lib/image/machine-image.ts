@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageKind } from '../../regions/derived.ts';
+import type { ProjectComponent } from '../../regions/image-components.ts';
 import type { ImagePatch } from '../../regions/image-patch.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { PACKAGE_ROOT } from '../package-root.ts';
@@ -17,7 +18,12 @@ export interface Release {
   readonly contentHash: string;
   /** Changes the content hashes of the images, but not that of the release. @default - none */
   readonly imagePatch?: ImagePatch | undefined;
+  /** The project's components, which run before `CLEAN_UP_STEP`. They too change only the images' hashes. @default - none */
+  readonly imageComponents?: readonly ProjectComponent[] | undefined;
 }
+
+/** Removes the build instance's identity, keys and logs, so it is the last step that changes an image. */
+export const CLEAN_UP_STEP = 'clean-up';
 
 interface ImageComponent {
   readonly name: string;
@@ -71,7 +77,7 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
     return { name: step.name, document, takesRelease: step.takesRelease, contentHash: sha256(document) };
   });
   const sharing = sharedWith.length === 0 ? {} : { sharedWith };
-  const { imagePatch } = release;
+  const { imagePatch, imageComponents = [] } = release;
   const hashInput = {
     kind,
     baseImage: imagePatch?.ubuntuDate === undefined ? BASE_IMAGE : ubuntuImage(imagePatch.ubuntuDate),
@@ -80,9 +86,20 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
     release: release.contentHash,
     ...sharing,
     patchRequestedAt: imagePatch?.requestedAt,
+    projectComponents: imageComponents.length === 0 ? undefined : imageComponents.map(sortedInputs),
   };
   const { baseImage, diskGiB } = hashInput;
   return { kind, baseImage, diskGiB, components, release, ...sharing, contentHash: sha256(JSON.stringify(hashInput)) };
+}
+
+/** The order of a component's ARNs and parameters does not affect an image. */
+function sortedInputs({ arns, parameters = {} }: ProjectComponent) {
+  return [
+    arns.toSorted(),
+    Object.entries(parameters)
+      .map((entry) => entry.join('='))
+      .sort(),
+  ];
 }
 
 /** Returns an image's steps in execution order. */
@@ -110,7 +127,7 @@ function listBuildSteps(kind: ImageKind, root: string): readonly Step[] {
     ...(kind === 'ring' ? [step('cassandra', { variables: cassandraVariables })] : []),
     step('release', { takesRelease: true }),
     kind === 'ring' ? step('ring') : step('service', { variables: caddyVariables }),
-    step('clean-up'),
+    step(CLEAN_UP_STEP),
     step('check', {
       phase: 'test',
       variables: kind === 'ring' ? { ...checkVariables, CASSANDRA_VERSION: CASSANDRA.version } : checkVariables,

@@ -6,6 +6,7 @@
 import type { Construct } from 'constructs';
 import { accountsSharingImages, type BakeLocation, bakeLocations } from '../../regions/derived.ts';
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import { requireBakingRegions } from '../../regions/image-components.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { applyBoundary, applyRoleSettings, type RoleSettings } from '../access-control.ts';
 import { BakeAccess } from '../image/bake-access.ts';
@@ -26,6 +27,7 @@ export function createReleases(
   release: Release,
   environments: readonly Environment[] = loadEnvironmentsWithoutImages(),
 ): void {
+  requireBakingRegions(release.imageComponents ?? [], environments);
   const images = imagesOf(release, accountsSharingImages(environments));
   for (const location of bakeLocations(environments)) {
     const stack = new ReleaseStack(scope, { place: location, images, zoneId: bakeZoneId(environments, location) });

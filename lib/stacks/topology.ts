@@ -3,6 +3,7 @@
 import type { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
+import { requireBakingRegions } from '../../regions/image-components.ts';
 import { imagesOf, type Release } from '../image/machine-image.ts';
 import { checkMachinesCanRead } from '../machine/launch-template.ts';
 import { BoxStack } from './box-stack.ts';
@@ -20,6 +21,7 @@ export function createTopology(
   release: Release,
 ): void {
   const images = { built: imagesOf(release), recorded: recordedImages, releases };
+  requireBakingRegions(release.imageComponents ?? [], environments);
   for (const environment of environments) createEnvironment(scope, { environment, images });
   createReleases(scope, release, environments);
   // Verify that the code in each AMI supports the settings that its instances will receive.
