@@ -49,6 +49,9 @@ export const ZONES_WITHOUT_SES_ENDPOINT: readonly string[] = [
   'cac1-az4',
 ];
 
+/** Route 53 publishes health check metrics only in this region. */
+export const ROUTE_53_METRICS_REGION = 'us-east-1';
+
 /** @throws RangeError if the region is not in `REGIONS`. */
 export function regionFacts(name: string): RegionFacts {
   return lookUp('region', REGIONS, name);

@@ -153,6 +153,10 @@ export function bakingAccount({ imagesAccount, account }: Environment): string {
   return imagesAccount ?? account;
 }
 
+export function regionOfArn(arn: string): string {
+  return arn.split(':')[3] ?? '';
+}
+
 /** The sorted IDs of the AWS accounts that launch AMIs from another account. */
 export function accountsSharingImages(environments: readonly Environment[]): readonly string[] {
   const sharing = environments.filter((environment) => bakingAccount(environment) !== environment.account);

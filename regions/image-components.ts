@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { imageKinds } from './derived.ts';
+import { imageKinds, regionOfArn } from './derived.ts';
 import { EnvironmentsWrong } from './environments.ts';
 import { type Fault, faultLine, schemaFaults } from './faults.ts';
 import { listOf, stringMatching } from './fields.ts';
@@ -54,7 +54,7 @@ export function readImageComponents(root: string): readonly ProjectComponent[] {
 }
 
 export function componentArnIn({ arns }: ProjectComponent, region: string): string | undefined {
-  return arns.find((arn) => regionOf(arn) === region);
+  return arns.find((arn) => regionOfArn(arn) === region);
 }
 
 /** @throws EnvironmentsWrong if a component has no ARN in a region that bakes images for these environments. */
@@ -69,7 +69,9 @@ export function requireBakingRegions(
     components.flatMap((component, index) => {
       const missing = [...new Set(bakingRegions)].filter((region) => componentArnIn(component, region) === undefined);
       const rule = `each region that bakes images needs an ARN, including a witness's (add ${missing.join(', ')})`;
-      return missing.length === 0 ? [] : [{ path: `${LABEL}[${index}].arns`, got: component.arns.map(regionOf), rule }];
+      return missing.length === 0
+        ? []
+        : [{ path: `${LABEL}[${index}].arns`, got: component.arns.map(regionOfArn), rule }];
     }),
   );
 }
@@ -78,17 +80,13 @@ function duplicates(components: readonly ProjectComponent[]): readonly Fault[] {
   const arns = components.flatMap((component, index) =>
     component.arns.map((got, position) => ({ index, path: `${LABEL}[${index}].arns[${position}]`, got })),
   );
-  const inSameRegion = repeated(arns, ({ index, got }) => `${index} ${regionOf(got)}`);
+  const inSameRegion = repeated(arns, ({ index, got }) => `${index} ${regionOfArn(got)}`);
   const others = arns.filter((arn) => !inSameRegion.includes(arn));
   const inSameRecipe = repeated(others, ({ got }) => got.replace(/(?<=component\/[^/]+)\/.*/, ''));
   return [
     ...inSameRegion.map(({ path, got }) => ({ path, got, rule: 'a component must have only one ARN per region' })),
     ...inSameRecipe.map(({ path, got }) => ({ path, got, rule: 'a recipe can use a component only once' })),
   ];
-}
-
-function regionOf(arn: string): string | undefined {
-  return arn.split(':')[3];
 }
 
 function throwIfInvalid(faults: readonly Fault[]): void {

@@ -10,6 +10,7 @@ import { ENVIRONMENT_RULES } from './rules/environment.ts';
 import { IMAGE_SOURCE_RULES, RECORDED_IMAGE_RULES } from './rules/images.ts';
 import { KEY_RULES } from './rules/keys.ts';
 import { NETWORK_RULES } from './rules/network.ts';
+import { PAGER_RULES } from './rules/pager.ts';
 import { RING_RULES } from './rules/ring.ts';
 import { ROLE_RULES } from './rules/roles.ts';
 import type { Candidates, Rule, WithImages } from './rules/rule.ts';
@@ -29,6 +30,7 @@ export const DEFINITION_RULES: readonly Rule[] = [
   ...KEY_RULES,
   ...AUDIT_RULES,
   ...ROLE_RULES,
+  ...PAGER_RULES,
   ...IMAGE_SOURCE_RULES,
 ];
 

@@ -174,6 +174,24 @@ export const environmentSchema = z.strictObject({
   ),
   /** The email address for alarm and budget notifications. */
   operatorsMailbox: emailAddress,
+  /**
+   * Existing SNS topics that also get the urgent alarms and their recoveries: one for each region, and for clusters one in
+   * us-east-1. Topics in other regions are ignored. @default - only `operatorsMailbox` gets alarms
+   */
+  pagerTopics: listOf(
+    // CloudWatch cannot notify a FIFO topic, whose name ends with `.fifo`.
+    stringMatching(
+      'the ARN of a standard SNS topic, for example arn:aws:sns:eu-west-1:111111111111:pager',
+      /^arn:aws:sns:[a-z]{2}(-[a-z]+)+-\d:\d{12}:[\w-]{1,256}$/,
+    ),
+    { min: 1, max: 32, allowed: 'from 1 to 32 topics' },
+  ).optional(),
+  // An alarm's description is limited to 1,024 characters.
+  /** The URL of a copy of `docs/runbook.md`, to which alarms link. @default - they name that path */
+  runbookUrl: stringMatching(
+    'an https URL of up to 512 characters, without a fragment or credentials',
+    /^(?=.{1,512}$)https:\/\/[A-Za-z0-9.-]+(:\d+)?([/?][\w.~%!$&'()*+,;=:@/?-]*)?$/,
+  ).optional(),
   /** The monthly AWS budget, without Sync storage. It only sends notifications. */
   budgetDollarsAMonth: integerBetween(1, 100_000),
   /** Whether to create that budget. Some member accounts of an organization cannot use AWS Budgets. @default true */

@@ -4,7 +4,10 @@ import { Token } from 'aws-cdk-lib';
 import { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch';
 import { Construct } from 'constructs';
 import { MINUTE_SECONDS } from '../../app/platform/durations.ts';
+import { regionOfArn } from '../../regions/derived.ts';
+import type { Environment, Region } from '../../regions/schema.ts';
 import { runbookLink } from './runbook.ts';
+import { isUrgent, urgencyText } from './urgency.ts';
 
 export interface Metric {
   readonly namespace: string;
@@ -15,7 +18,7 @@ export interface Metric {
 }
 
 export interface AlarmProps {
-  /** The title of the runbook entry. The alarm's name and link are derived from it. */
+  /** The title of the runbook entry. The alarm's name, link and urgency are derived from it. */
   readonly article: string;
   /** A name suffix that distinguishes alarms with the same title, such as a zone, a node or a service. */
   readonly which?: string;
@@ -53,11 +56,23 @@ export interface AlarmsProps {
   readonly topicArn: string;
   /** Prefix of each alarm's name, for example `prod us-east-1`. */
   readonly place: string;
+  /** A topic in the same region that also gets the urgent alarms. @default - none */
+  readonly pagerTopicArn?: string | undefined;
+  /** @default - the runbook's path in the repository */
+  readonly runbookUrl?: string | undefined;
+}
+
+/** @param topicArn the region's topic for the operators' mailbox. */
+export function alarmsPropsOf(environment: Environment, region: Pick<Region, 'name'>, topicArn: string): AlarmsProps {
+  const { name, pagerTopics = [], runbookUrl } = environment;
+  const pagerTopicArn = pagerTopics.find((arn) => regionOfArn(arn) === region.name);
+  return { topicArn, place: `${name} ${region.name}`, pagerTopicArn, runbookUrl };
 }
 
 /**
  * A region's alarms.
- * Resources: one alarm per call of `add`. Each notifies the topic when it fires and when it clears.
+ * Resources: one alarm per call of `add`. Each notifies the topic when it fires and when it clears, and an urgent
+ * one also notifies the pager.
  */
 export class Alarms extends Construct {
   private readonly props: AlarmsProps;
@@ -76,22 +91,23 @@ export class Alarms extends Construct {
     { article: title, which: nameSuffix, metric, when, threshold, periods, ...options }: AlarmProps,
   ): void {
     const { periodSeconds = MINUTE_SECONDS, missing = 'notBreaching', wallClock = false, outOf } = options;
-    const { topicArn, place: namePrefix } = this.props;
+    const { topicArn, place: namePrefix, pagerTopicArn, runbookUrl } = this.props;
+    const actions = pagerTopicArn !== undefined && isUrgent(title) ? [topicArn, pagerTopicArn] : [topicArn];
     const alarmName = [namePrefix, title, nameSuffix].filter((part) => part !== undefined).join(' / ');
     if (Token.isUnresolved(alarmName)) {
       throw new RangeError(`the name of alarm ${id} must be a literal, got "${alarmName}"`);
     }
     new CfnAlarm(this, id, {
       alarmName,
-      alarmDescription: `${title}. ${runbookLink(title)}`,
+      alarmDescription: `${title}. ${urgencyText(title)}. ${runbookLink(title, runbookUrl)}`,
       comparisonOperator: when === 'above' ? 'GreaterThanThreshold' : 'LessThanThreshold',
       threshold,
       evaluationPeriods: outOf ?? periods,
       ...(outOf === undefined ? {} : { datapointsToAlarm: periods }),
       ...(wallClock ? { evaluationWindow: { wallClockWindow: { timezone: 'UTC' } } } : {}),
       treatMissingData: missing,
-      alarmActions: [topicArn],
-      okActions: [topicArn],
+      alarmActions: actions,
+      okActions: actions,
       ...('expression' in metric ? metricMathProps(metric, periodSeconds) : singleMetricProps(metric, periodSeconds)),
     });
   }

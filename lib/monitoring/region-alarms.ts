@@ -4,13 +4,14 @@
  */
 
 import type { Construct } from 'constructs';
+import { ROUTE_53_METRICS_REGION } from '../../regions/aws-facts.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { checkRegion } from '../edge/public-names.ts';
 import type { Alarms } from './alarms.ts';
 
-/** Route 53 publishes health check metrics only in this region (not verified on AWS). */
-export const ROUTE_53_METRICS_REGION = 'us-east-1';
+export { ROUTE_53_METRICS_REGION };
+
 /** The slower, cheaper interval is enough, because this check does not affect routing. */
 const HEALTH_CHECK_INTERVAL_SECONDS = 30;
 

@@ -3,8 +3,8 @@
 const RUNBOOK = 'docs/runbook.md';
 
 /** Returns the link for an alarm's description. @param title the title of the runbook entry. */
-export function runbookLink(title: string): string {
-  return `Runbook: ${RUNBOOK}#${anchorOf(title)}`;
+export function runbookLink(title: string, runbookUrl: string = RUNBOOK): string {
+  return `Runbook: ${runbookUrl}#${anchorOf(title)}`;
 }
 
 /** Returns the anchor that GitHub generates for a Markdown heading. */

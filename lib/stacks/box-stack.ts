@@ -13,7 +13,7 @@ import { Mail } from '../edge/mail.ts';
 import { BakeAccess } from '../image/bake-access.ts';
 import { BakedImage } from '../image/image-build.ts';
 import { type ImageSources, serviceImage } from '../image/start-image.ts';
-import { Alarms } from '../monitoring/alarms.ts';
+import { Alarms, alarmsPropsOf } from '../monitoring/alarms.ts';
 import { addBoxAlarms } from '../monitoring/box-alarms.ts';
 import { Budget } from '../monitoring/budget.ts';
 import { OperatorsTopic } from '../monitoring/operators-topic.ts';
@@ -53,7 +53,7 @@ export class BoxStack extends RegionStack {
     if (environment.keepsData) new BoxBucket(this, 'Backups', { environment, account });
     if (hasMaintenance(environment, image)) {
       const topic = new OperatorsTopic(this, 'Topic', { account, mailbox });
-      addBoxAlarms(new Alarms(this, 'Alarms', { topicArn: topic.arn, place: `${name} ${region.name}` }), environment);
+      addBoxAlarms(new Alarms(this, 'Alarms', alarmsPropsOf(environment, region, topic.arn)), environment);
     }
     if (hasBudget(environment))
       new Budget(this, 'Budget', { environmentName: name, dollarsAMonth: environment.budgetDollarsAMonth, mailbox });

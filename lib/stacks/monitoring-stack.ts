@@ -14,7 +14,7 @@ import { addKeyReadAlarm } from '../audit/key-read-alarm.ts';
 import { isAuroraCopied } from '../backup/aurora-backup.ts';
 import { vaultName as backupVaultName } from '../backup/names.ts';
 import type { ImageSources } from '../image/start-image.ts';
-import { Alarms } from '../monitoring/alarms.ts';
+import { Alarms, alarmsPropsOf } from '../monitoring/alarms.ts';
 import { Budget } from '../monitoring/budget.ts';
 import { Dashboard } from '../monitoring/dashboard.ts';
 import { addEventAlarms, addFirewallAlarm, addMailAlarms, addNatAlarms } from '../monitoring/edge-alarms.ts';
@@ -68,7 +68,7 @@ export class MonitoringStack extends RegionStack {
     super(scope, 'monitoring', props, `Alarms of ${environment.name} in ${region.name}.`);
     const { name, account, operatorsMailbox: mailbox } = environment;
     const topic = new OperatorsTopic(this, 'Topic', { account, mailbox });
-    const alarms = new Alarms(this, 'Alarms', { topicArn: topic.arn, place: `${name} ${region.name}` });
+    const alarms = new Alarms(this, 'Alarms', alarmsPropsOf(environment, region, topic.arn));
     if (hasStore(environment, 'cassandra')) {
       addRingAlarms(alarms, dataStack.ring);
       const { vaultName, members: cassandraNodes } = dataStack.ring;

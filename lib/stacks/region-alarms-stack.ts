@@ -5,7 +5,7 @@
 
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
-import { Alarms } from '../monitoring/alarms.ts';
+import { Alarms, alarmsPropsOf } from '../monitoring/alarms.ts';
 import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { addRegionAlarms, ROUTE_53_METRICS_REGION } from '../monitoring/region-alarms.ts';
 import { RegionStack } from './region-stack.ts';
@@ -30,7 +30,7 @@ class RegionAlarmsStack extends RegionStack {
     const description = `Region-down alarms of ${name}. Route 53 publishes its metrics only in ${region.name}.`;
     super(scope, 'monitoring', { environment, region }, description);
     const topic = new OperatorsTopic(this, 'Topic', { account, mailbox });
-    const alarms = new Alarms(this, 'Alarms', { topicArn: topic.arn, place: `${name} ${region.name}` });
+    const alarms = new Alarms(this, 'Alarms', alarmsPropsOf(environment, region, topic.arn));
     addRegionAlarms(this, alarms, { environment, region, ownCheckId: undefined });
   }
 }

@@ -22,6 +22,8 @@ const SYNC = { instanceType: 't4g.small', machinesMin: 2, machinesMax: 4, mysql:
 /** Makes a storage node URL of 65 characters. */
 const LONG_ZONE = 'identity-for-all-of-our-people.example.org';
 
+const pagersIn = (...regions: readonly string[]) => regions.map((region) => `arn:aws:sns:${region}:999999999999:pager`);
+
 const EXAMPLES: readonly Example[] = [
   {
     broken: 'environment-name-once',
@@ -684,6 +686,27 @@ const EXAMPLES: readonly Example[] = [
     changes: { 'dev.security': { boundaryAllows: [] } },
     faults: [
       'dev.security.boundaryAllows: got [], boundaryAllows extends the boundary of this project, so it needs permissionsBoundary',
+    ],
+  },
+  {
+    broken: 'pager-needs-alarms',
+    changes: { 'dev.pagerTopics': pagersIn('us-east-1') },
+    faults: [
+      'dev.pagerTopics: got ["arn:aws:sns:us-east-1:999999999999:pager"], a box without keepsData has no alarms, so it would never page',
+    ],
+  },
+  {
+    broken: 'pager-topic-once',
+    changes: { 'prod.pagerTopics': pagersIn('us-east-1', 'us-west-2', 'us-east-2', 'eu-west-1', 'us-east-1') },
+    faults: [
+      'prod.pagerTopics[4]: got "arn:aws:sns:us-east-1:999999999999:pager", a region must have only one pager topic',
+    ],
+  },
+  {
+    broken: 'pager-every-region',
+    changes: { 'prod.pagerTopics': pagersIn('us-west-2') },
+    faults: [
+      'prod.pagerTopics: got ["us-west-2"], an alarm can notify only a topic in its own region, so each region with urgent alarms needs one, and for clusters also us-east-1, which has the region-down alarm (add us-east-1, us-east-2)',
     ],
   },
   {

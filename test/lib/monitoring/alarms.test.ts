@@ -4,7 +4,7 @@ import { describe, expect, test } from '@jest/globals';
 import { Fn } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { asArray, asObject, resourcesOf } from '../../../cli/topology/assembly.ts';
-import { type AlarmProps, Alarms } from '../../../lib/monitoring/alarms.ts';
+import { type AlarmProps, Alarms, type AlarmsProps, alarmsPropsOf } from '../../../lib/monitoring/alarms.ts';
 import { addBackupAlarms } from '../../../lib/monitoring/stateful-alarms.ts';
 import { onlyIn, PROD, regionOf, stackIn } from '../../support/construct-stack.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
@@ -12,9 +12,9 @@ import { sharedStacks } from '../../support/topology/assembly.ts';
 const REQUESTS = { namespace: 'AWS/ApplicationELB', name: 'RequestCount', statistic: 'Sum' };
 const QUIET: AlarmProps = { article: 'It is quiet', metric: REQUESTS, when: 'below', threshold: 1, periods: 2 };
 
-function alarmOf(props: Partial<AlarmProps>): Record<string, unknown> {
+function alarmOf(props: Partial<AlarmProps>, options: Partial<AlarmsProps> = {}): Record<string, unknown> {
   const stack = stackIn(PROD, regionOf(PROD, 0));
-  const alarms = new Alarms(stack, 'Alarms', { topicArn: 'arn:topic', place: 'prod us-east-1' });
+  const alarms = new Alarms(stack, 'Alarms', { topicArn: 'arn:topic', place: 'prod us-east-1', ...options });
   alarms.add('Quiet', { ...QUIET, ...props });
   return onlyIn(stack, 'AWS::CloudWatch::Alarm').Properties;
 }
@@ -23,11 +23,24 @@ describe('an alarm', () => {
   test('is named after its environment, region and runbook entry, and links to that entry', () =>
     expect(alarmOf({ which: 'use1-az1' })).toMatchObject({
       AlarmName: 'prod us-east-1 / It is quiet / use1-az1',
-      AlarmDescription: 'It is quiet. Runbook: docs/runbook.md#it-is-quiet',
+      AlarmDescription: 'It is quiet. Can wait until morning. Runbook: docs/runbook.md#it-is-quiet',
     }));
 
   test('notifies its topic when it fires and when it clears', () =>
     expect(alarmOf({})).toMatchObject({ AlarmActions: ['arn:topic'], OKActions: ['arn:topic'] }));
+
+  test("also notifies its region's pager, but only if it is urgent", () => {
+    const pagerTopics = ['us-west-2', 'us-east-1'].map((region) => `arn:aws:sns:${region}:999999999999:pager`);
+    const options = alarmsPropsOf({ ...PROD, pagerTopics }, regionOf(PROD, 0), 'arn:topic');
+    const both = ['arn:topic', 'arn:aws:sns:us-east-1:999999999999:pager'];
+    expect(alarmOf({ article: 'Box is unhealthy' }, options)).toMatchObject({ AlarmActions: both, OKActions: both });
+    expect(alarmOf({}, options)).toMatchObject({ AlarmActions: ['arn:topic'], OKActions: ['arn:topic'] });
+  });
+
+  test('links to runbookUrl if that is set', () =>
+    expect(alarmOf({ article: 'Box is unhealthy' }, { runbookUrl: 'https://example.org/runbook' })).toMatchObject({
+      AlarmDescription: 'Box is unhealthy. Urgent. Runbook: https://example.org/runbook#box-is-unhealthy',
+    }));
 
   test('defaults to one-minute periods and treats missing data as not breaching', () =>
     expect(alarmOf({})).toMatchObject({ Period: 60, TreatMissingData: 'notBreaching', EvaluationPeriods: 2 }));

@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { anchorOf } from '../../../lib/monitoring/runbook.ts';
+import { urgencyText } from '../../../lib/monitoring/urgency.ts';
 import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 
-const PARTS = ['What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
+const PARTS = ['Urgency.', 'What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
 
 const text = readFileSync('docs/runbook.md', 'utf8');
 const [, ...sections] = text.split(/^## /m);
@@ -52,12 +53,32 @@ test('runbook entries have unique anchors', () => {
   expect(new Set(anchors).size).toBe(anchors.length);
 });
 
-test.each(entries)('$heading: has five non-empty parts in the standard order', ({ body }) => {
+test.each(entries)('$heading: has six non-empty parts in the standard order', ({ body }) => {
   const parts = [...body.matchAll(/^\*\*(.+?)\*\* (\S)/gm)].map(([, part]) => part);
   expect(parts).toEqual(PARTS);
 });
 
+test("each entry has the urgency of its alarm's description", () => {
+  const inRunbook = entries.map(
+    ({ heading, body }) => `${heading}. ${/^\*\*Urgency\.\*\* ([\w ]+)/m.exec(body)?.[1]}.`,
+  );
+  expect(inRunbook).toEqual(entries.map(({ heading }) => `${heading}. ${urgencyText(heading)}.`));
+  const descriptions = fixtureAlarms.map(({ properties }) => String(properties['AlarmDescription']));
+  expect(descriptions.filter((description) => !inRunbook.includes(description.split(' Runbook: ')[0] ?? ''))).toEqual(
+    [],
+  );
+});
+
 describe('notifications', () => {
+  test('every region with alarms has an urgent one, as the validation of pagerTopics assumes', () => {
+    const urgent = fixtureAlarms.filter(({ properties }) =>
+      String(properties['AlarmDescription']).includes(' Urgent. '),
+    );
+    expect(new Set(urgent.map(({ stack }) => stack.name))).toEqual(
+      new Set(fixtureAlarms.map(({ stack }) => stack.name)),
+    );
+  });
+
   test('every alarm notifies its topic when it fires and when it clears', () => {
     const silent = allAlarms.filter(
       ({ properties }) =>
@@ -94,6 +115,6 @@ test("anchorOf follows GitHub's rules for heading anchors", () =>
   expect(anchorOf("AWS's budget: 4/5 is spent")).toBe('awss-budget-45-is-spent'));
 
 function anchorIn(description: TemplateValue | undefined): string {
-  const [, anchor = 'none'] = / Runbook: docs\/runbook\.md#([a-z0-9-]+)$/.exec(String(description)) ?? [];
+  const [, anchor = 'none'] = / Runbook: (?:docs\/runbook\.md|https:\S+)#([a-z0-9-]+)$/.exec(String(description)) ?? [];
   return anchor;
 }

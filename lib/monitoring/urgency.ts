@@ -1,0 +1,38 @@
+/** Says which alarms are urgent. A test compares this with the runbook, which gives the reason for each. */
+
+/** Users are affected, or data is at risk. Alarms on lost redundancy can wait, except for Cassandra's replicas. */
+const URGENT_TITLES: ReadonlySet<string> = new Set([
+  'Region health check is failing',
+  'Webhead 5xx rate is high',
+  'Webhead latency is high',
+  'Keysigner 5xx rate is high',
+  'Dbwriter 5xx rate is high',
+  'Token server 5xx rate is high',
+  'Sync storage server 5xx rate is high',
+  'Sync node health check is failing',
+  'Account event queue is backed up',
+  'Account events are failing repeatedly',
+  'Account event dead-letter queue is not empty',
+  'Service processes are crash-looping',
+  'Load balancer is rejecting connections',
+  'Cassandra node is down',
+  'Cassandra node is unhealthy',
+  'Cassandra EBS volume is stalled',
+  'MySQL writer is unreachable',
+  'MySQL replica lag is high',
+  'Daily backup is missing',
+  'Box is unhealthy',
+  'Box backup is missing',
+  'NAT gateway ports are exhausted',
+  'Keyring or signing key was read',
+]);
+
+/** @param title the title of the alarm's runbook entry. */
+export function isUrgent(title: string): boolean {
+  return URGENT_TITLES.has(title);
+}
+
+/** The words in the alarm's description, with which its runbook entry begins too. */
+export function urgencyText(title: string): string {
+  return isUrgent(title) ? 'Urgent' : 'Can wait until morning';
+}
