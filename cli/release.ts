@@ -5,6 +5,7 @@ import { join, relative } from 'node:path';
 import { Command } from 'commander';
 import { RELEASE_ID_CHARACTERS } from '../lib/image/start-image.ts';
 import { PACKAGE_ROOT, packagedRelease } from '../lib/package-root.ts';
+import { requireSupportedRoles } from './account-setup/unsupported-roles.ts';
 import { addImageCommands } from './images/commands.ts';
 import { addPatchCommand } from './images/patch.ts';
 import { isEntryPoint } from './project/entry-point.ts';
@@ -33,7 +34,7 @@ export const program = new Command('picl-idp release')
       : `${relative(process.cwd(), archiveFile ?? folder)}\nid ${id}\nhash ${contentHash}\n${megabytes.toFixed(1)} MB`;
     process.stdout.write(`${text}\n`);
   });
-addImageCommands(program, root);
+addImageCommands(program, root, requireSupportedRoles);
 addPatchCommand(program, root);
 addPruneCommand(program, root);
 if (isEntryPoint(import.meta.filename)) await program.parseAsync();

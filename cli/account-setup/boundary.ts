@@ -3,7 +3,14 @@
 import { hash } from 'node:crypto';
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { type BoundaryGrant, boundaryArn } from '../../lib/names.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf, type StackResource } from '../topology/assembly.ts';
+import {
+  type AssembledStack,
+  asArray,
+  asObject,
+  referredId,
+  resourcesOf,
+  type StackResource,
+} from '../topology/assembly.ts';
 import { boundaryGrantsOf, managedPoliciesOf } from '../topology/role-settings.ts';
 import { matches, type Statement } from './policy-document.ts';
 
@@ -145,8 +152,12 @@ export function knownActionsOf(policyArn: string): readonly string[] | undefined
 }
 
 /** The actions that a role's inline policies allow, with undefined for `NotAction` and for a deploy-time value. */
-export function inlineActionsOf({ resource }: StackResource): readonly (string | undefined)[] {
-  return asArray(resource.Properties?.['Policies'])
+export function inlineActionsOf({ stack, id, resource }: StackResource): readonly (string | undefined)[] {
+  // The CDK's grants create such resources.
+  const separatePolicies = resourcesOf([stack], 'AWS::IAM::Policy', 'AWS::IAM::RolePolicy')
+    .map((entry) => entry.resource.Properties ?? {})
+    .filter(({ Roles: roles, RoleName: name }) => [...asArray(roles), name].some((role) => referredId(role) === id));
+  return [...asArray(resource.Properties?.['Policies']), ...separatePolicies]
     .flatMap((inlinePolicy) => [asObject(asObject(inlinePolicy)['PolicyDocument'])['Statement']].flat().map(asObject))
     .flatMap(({ Effect: effect, Action: action }) => (effect === 'Allow' ? [action].flat() : []))
     .map((action) => (typeof action === 'string' ? action : undefined));

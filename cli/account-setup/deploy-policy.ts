@@ -165,6 +165,10 @@ const LINKED_ROLES = 'arn:aws:iam::*:role/aws-service-role/*';
 
 /** IAM's size limit for a managed policy, excluding whitespace. */
 export const DEPLOY_POLICY_CHARACTERS_MAX = 6144;
+/** Room for the statements that require the boundary, and for one more region. */
+const RESERVED_CHARACTERS = 700;
+/** A deploy works without this statement, so it is left out where the policy might not fit otherwise. */
+const ROLLBACK_SID = 'DeleteMissingRoles';
 
 /**
  * Builds one policy that is valid in every account of the given stacks.
@@ -185,8 +189,10 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
     ...dataPlaneStatements(stacks),
     { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: ACCOUNT_WIDE_ACTIONS, Resource: '*' },
   ];
+  const isCrowded = JSON.stringify(statements).length > DEPLOY_POLICY_CHARACTERS_MAX - RESERVED_CHARACTERS;
+  const fitting = statements.filter(({ Sid }) => !(isCrowded && Sid === ROLLBACK_SID));
   // IAM rejects a statement without actions, and the release stacks use no global service.
-  return { ...policy([]), Statement: statements.filter(({ Action }) => Action.length > 0) };
+  return { ...policy([]), Statement: fitting.filter(({ Action }) => Action.length > 0) };
 }
 
 /** CloudFormation must read the master password of an Aurora cluster, but no other secret. */
@@ -260,7 +266,7 @@ function missingRoleStatements(stacks: readonly AssembledStack[]): readonly Poli
   if (withPath.length === 0) return [];
   const roles = unique(withPath.filter(({ resource }) => resource.Type === ROLE).map((role) => arnPattern(role, '/')));
   const lookUp = { Sid: 'LookUpMissingRoles', ...allowed(['iam:GetInstanceProfile', 'iam:GetRole'], ['*']) };
-  return roles.length === 0 ? [lookUp] : [lookUp, { Sid: 'DeleteMissingRoles', ...allowed(ROLLBACK_ACTIONS, roles) }];
+  return roles.length === 0 ? [lookUp] : [lookUp, { Sid: ROLLBACK_SID, ...allowed(ROLLBACK_ACTIONS, roles) }];
 }
 
 function arnPattern({ stack, resource }: StackResource, path = pathOf(resource) ?? '/'): string {

@@ -1,4 +1,4 @@
-/** The guard's rules for IAM roles: those that the generated policies do not cover, and a new path under running instances. */
+/** The guard's rules for IAM roles: changes that the generated policies do not cover, and a new path under running instances. */
 
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
 import { findUnsupportedRoles } from '../account-setup/unsupported-roles.ts';
@@ -9,10 +9,13 @@ import { type BeforeAfter, filterByEnvironment, pairResources } from './before-a
 import type { Refusal } from './refusal.ts';
 
 export function findRoleRefusals(stackSets: BeforeAfter): readonly Refusal[] {
-  const unsupported = findUnsupportedRoles(stackSets.after.filter((stack) => !isAddedStack(stack)));
+  const known = findUnsupportedRoles(stackSets.before);
+  const unsupported = findUnsupportedRoles(stackSets.after.filter((stack) => !isAddedStack(stack))).filter(
+    ({ resource, what }) => !known.some((old) => old.resource === resource && old.what === what),
+  );
   const environments = new Set(stackSets.before.flatMap(({ environment }) => environment ?? []));
   return [
-    ...unsupported.map((refusal): Refusal => ({ ...refusal, isBreaking: true })),
+    ...unsupported.map((refusal): Refusal => ({ ...refusal, isBreaking: true, isAllowedInRollback: true })),
     ...[...environments].flatMap((name) => refusedPathChanges(filterByEnvironment(stackSets, name))),
   ];
 }

@@ -19,11 +19,11 @@ import {
   type ImageKind,
 } from '../../regions/derived.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
-import { requireSupportedRoles } from '../account-setup/unsupported-roles.ts';
 import { runCdk } from '../project/child.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { readRecordedImages } from '../project/recorded-images.ts';
 import { exitOnError } from '../project/report-errors.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { synthesizeInto } from '../topology/synthesize-now.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
 import { bakeImages, findBakedAmis } from './bake.ts';
@@ -32,15 +32,20 @@ import { currentContentHashes } from './current-images.ts';
 import { neededBakes } from './needed.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
 
+/** Throws if the stacks must not be deployed. */
+type StackCheck = (stacks: readonly AssembledStack[]) => void;
+
 /** @param root the project root, which must be the working directory. */
-export function addImageCommands(program: Command, root: string): void {
+export function addImageCommands(program: Command, root: string, checkStacks: StackCheck): void {
   program
     .command('pipelines')
     .description(
       'Deploys the release-* stacks, whose pipelines bake the AMIs. Works even if the recorded AMIs are outdated.',
     )
     .option('--region <region...>', 'deploy in these regions only')
-    .action(({ region }: { region?: readonly string[] }) => exitOnError(program, deployPipelines(root, region)));
+    .action(({ region }: { region?: readonly string[] }) =>
+      exitOnError(program, deployPipelines(root, region, checkStacks)),
+    );
   program
     .command('bake')
     .description('Bakes the AMIs in every release region, and records them once they exist in all regions.')
@@ -80,7 +85,11 @@ function selectLocations(locations: readonly BakeLocation[], regions?: readonly 
   return locations.filter(({ region }) => regions?.includes(region) ?? true);
 }
 
-async function deployPipelines(root: string, regions: readonly string[] | undefined): Promise<void> {
+async function deployPipelines(
+  root: string,
+  regions: readonly string[] | undefined,
+  checkStacks: StackCheck,
+): Promise<void> {
   const locations = selectLocations(bakeLocations(loadEnvironmentsWithoutImages()), regions);
   await requireBakingAccount(locations);
   const assembly = mkdtempSync(join(tmpdir(), 'picl-idp-pipelines-'));
@@ -90,7 +99,7 @@ async function deployPipelines(root: string, regions: readonly string[] | undefi
     if (synthesis.assembly === undefined)
       throw new Error(`the templates could not be synthesized:\n${synthesis.messages}`);
     const stacks = locations.map(({ region }) => `release-${region}`);
-    requireSupportedRoles(synthesis.assembly.stacks.filter(({ name }) => stacks.includes(name)));
+    checkStacks(synthesis.assembly.stacks.filter(({ name }) => stacks.includes(name)));
     // Without `--tags`, the tags in `cdk.json` would replace those of the stacks.
     const options = ['--require-approval', 'never', '--tags', ''];
     await runCdk(['deploy', '--app', assembly, '--exclusively', ...stacks, ...options], printLine);

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { boundaryRequirement, boundaryStatements } from '../../../cli/account-setup/boundary.ts';
-import { deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
+import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
 import { operatorPolicy } from '../../../cli/account-setup/operator-policy.ts';
 import { covers, mergeStatements, type Statement } from '../../../cli/account-setup/policy-document.ts';
 import { explainUnsupportedRoles } from '../../../cli/account-setup/unsupported-roles.ts';
@@ -16,8 +16,8 @@ import { errorsAfter } from '../../regions/changed-environments.ts';
 import { emptyApp } from '../../support/construct-stack.ts';
 import { access, administrator } from '../../support/iam.ts';
 import { asStatements, backupVerdict, deployVerdicts, refusedIn } from '../../support/role-access.ts';
-import { sharedStacks } from '../../support/topology/assembly.ts';
-import { changedStacks, resourceIn } from '../../support/topology/changed.ts';
+import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';
+import { changedStacks, idOf, resourceIn } from '../../support/topology/changed.ts';
 import { reviewText, sectionsOf } from '../review/support/review-text.ts';
 
 const ACCOUNT = '111111111111';
@@ -99,6 +99,15 @@ describe('with a role path and a managed policy', () => {
   });
 });
 
+test('the deploy policy of the largest environment still fits with a path of 20 characters', () => {
+  const largest = structuredClone(hardenedStacks().filter(({ account }) => account === '333333333333'));
+  for (const { resource } of resourcesOf(largest, 'AWS::IAM::Role', 'AWS::IAM::InstanceProfile'))
+    Object.assign(resource.Properties ?? {}, { Path: '/workloads/identity/' });
+  const document = deployPolicy(largest);
+  const Statement = [...document.Statement, ...boundaryRequirement('333333333333')];
+  expect(JSON.stringify({ ...document, Statement }).length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX);
+});
+
 describe('an extended boundary', () => {
   const verdictUnder = (boundary: unknown, action: string, resource: string) =>
     access({ ...administrator(ACCOUNT), boundary: asStatements(boundary) }, action, resource, {
@@ -153,12 +162,22 @@ describe('a change by an Aspect', () => {
     expect(explanation).toMatch(new RegExp(`^  ${BOX}/BoxMachineRole\\w{8} ${what}`, 'm'));
     expect(explanation).toContain(remedy);
     expect(findRoleRefusals({ before: plain, after })).toMatchObject([{ isBreaking: true }]);
+    expect(findRoleRefusals({ before: after, after })).toEqual([]);
   });
 
   test('is followed if it adds a managed policy that the boundary has been extended for', () => {
     const after = withBoxRole({ ManagedPolicyArns: [awsPolicy] }, stacks);
     expect(explainUnsupportedRoles(after)).toBeUndefined();
     expect(refusedIn(deployVerdicts(after, asStatements(deployPolicy(after).Statement)))).toEqual([]);
+  });
+
+  test('is followed by the boundary if it adds an inline policy as a resource of its own', () => {
+    const after = changedStacks(plain, BOX, (template) => {
+      const Roles = [{ Ref: idOf(template, 'AWS::IAM::Role', 'ssmmessages') }];
+      const PolicyDocument = { Statement: [{ Effect: 'Allow', Action: 'xray:PutTraceSegments', Resource: '*' }] };
+      template.Resources['Grant'] = { Type: 'AWS::IAM::Policy', Properties: { Roles, PolicyDocument } };
+    });
+    expect(boundaryStatements(after)[0]?.Action).toContain('xray:PutTraceSegments');
   });
 
   test('is refused if it adds an IAM resource that the deploy policy cannot create', () => {
