@@ -102,7 +102,7 @@ export const SEARCH_VOLUMES_GIB_MAX: Readonly<Partial<Record<string, number>>> =
 
 function lookUp<Facts>(kind: string, table: Readonly<Partial<Record<string, Facts>>>, name: string): Facts {
   const facts = table[name];
-  if (facts === undefined) throw new RangeError(`${kind} ${name} is not in regions/aws-facts.ts`);
+  if (facts === undefined) throw new RangeError(`${kind} ${name} is not supported`);
   return facts;
 }
 

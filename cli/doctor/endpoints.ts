@@ -52,6 +52,6 @@ async function checkSesEndpoint(environment: Environment, region: Region): Promi
   if (missing.length === 0) return ok(`offered in ${zones.map(({ id }) => id).join(', ')}`);
   return fault(
     `${serviceName} is not offered in ${missing.join(', ')}`,
-    'add those zones to ZONES_WITHOUT_SES_ENDPOINT in regions/aws-facts.ts',
+    `${turnOff}, or, in a clone, add those zones to ZONES_WITHOUT_SES_ENDPOINT in regions/aws-facts.ts`,
   );
 }

@@ -63,7 +63,7 @@ const checkPrefixLists: RegionCheck = async (client, { region: { name: region },
     subject,
     verdict: 'fault',
     detail,
-    remedy: "correct the region's S3 prefix list id in the AWS facts that the templates use",
+    remedy: 'use another region, and report this error. In a clone, you can correct the id in regions/aws-facts.ts',
   };
 };
 

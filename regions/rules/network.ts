@@ -23,7 +23,7 @@ const ZONES_MIN_KEEPING_DATA = 3;
 export const NETWORK_RULES: readonly Rule[] = [
   {
     id: 'region-known',
-    rule: 'the region must be listed in aws-facts.ts',
+    rule: 'the region must be a supported one',
     check: (candidates) =>
       regionLocations(candidates)
         .filter(({ region }) => REGIONS[region.name] === undefined)

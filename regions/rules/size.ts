@@ -97,11 +97,11 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'instance-type-known',
-    rule: 'the instance type must be listed in aws-facts.ts',
+    rule: 'the instance type must be a supported one',
     check: (candidates) =>
       instanceTypeLocations(candidates)
         .filter(({ facts }) => facts === undefined)
-        .map(({ path, type }) => ({ path, got: type })),
+        .map(({ path, type }) => ({ path, got: type, allowed: supportedTypesLike(type) })),
   },
   {
     id: 'instance-type-arm64',
@@ -123,7 +123,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'search-type-known',
-    rule: 'the OpenSearch instance type must be listed in aws-facts.ts',
+    rule: 'the OpenSearch instance type must be a supported one',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ twoRegions }) => SEARCH_VOLUMES_GIB_MAX[twoRegions.search.instanceType] === undefined)
@@ -212,4 +212,12 @@ function instanceTypeLocation(
   memoryMinGiB: number,
 ): InstanceTypeLocation {
   return { path: `${at}.instanceType`, type: instanceType, facts: INSTANCE_TYPES[instanceType], memoryMinGiB };
+}
+
+/** Lists the sizes of the type's family, or the families if that one is not supported. */
+function supportedTypesLike(type: string): string {
+  const familyOf = (name: string) => name.split('.')[0];
+  const types = Object.keys(INSTANCE_TYPES).filter((name) => INSTANCE_TYPES[name]?.architecture === 'arm64');
+  const sameFamily = types.filter((name) => familyOf(name) === familyOf(type));
+  return sameFamily.length > 0 ? sameFamily.join(', ') : `the families ${[...new Set(types.map(familyOf))].join(', ')}`;
 }

@@ -190,7 +190,7 @@ const EXAMPLES: readonly Example[] = [
     broken: 'region-known',
     changes: { 'dev.regions[0].name': 'us-west-9', 'dev.regions[0].zones[0].name': 'us-west-9a' },
     faults: [
-      `dev.regions[0].name: got "us-west-9", the region must be listed in aws-facts.ts (${Object.keys(REGIONS).join(', ')})`,
+      `dev.regions[0].name: got "us-west-9", the region must be a supported one (${Object.keys(REGIONS).join(', ')})`,
     ],
   },
   {
@@ -369,7 +369,7 @@ const EXAMPLES: readonly Example[] = [
     broken: 'instance-type-known',
     changes: { 'prod.shape.twoRegions.clusters.webhead.instanceType': 'c7g.lage' },
     faults: [
-      'prod.shape.twoRegions.clusters.webhead.instanceType: got "c7g.lage", the instance type must be listed in aws-facts.ts',
+      'prod.shape.twoRegions.clusters.webhead.instanceType: got "c7g.lage", the instance type must be a supported one (c7g.medium, c7g.large, c7g.xlarge, c7g.2xlarge, c7g.4xlarge, c7g.8xlarge)',
     ],
   },
   {
@@ -397,7 +397,7 @@ const EXAMPLES: readonly Example[] = [
     broken: 'search-type-known',
     changes: { 'prod.shape.twoRegions.search.instanceType': 't2.micro.search' },
     faults: [
-      'prod.shape.twoRegions.search.instanceType: got "t2.micro.search", the OpenSearch instance type must be listed in aws-facts.ts (t3.small.search, t3.medium.search, m6g.large.search, r6g.large.search)',
+      'prod.shape.twoRegions.search.instanceType: got "t2.micro.search", the OpenSearch instance type must be a supported one (t3.small.search, t3.medium.search, m6g.large.search, r6g.large.search)',
     ],
   },
   {
