@@ -77,6 +77,9 @@ beforeAll(async () => {
   await shell.run(
     `aws iam create-role --role-name idp-operator --assume-role-policy-document '${JSON.stringify(assumedBy('ec2.amazonaws.com'))}'`,
   );
+  await shell.run(
+    'aws cloudwatch put-metric-alarm --region us-east-1 --alarm-name "prod us-east-1 / Webhead 5xx rate is high" --namespace Test --metric-name Errors --statistic Sum --period 60 --evaluation-periods 1 --threshold 1 --comparison-operator GreaterThanThreshold',
+  );
   results = await runLines(commands);
 }, 3 * MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
@@ -106,6 +109,7 @@ test('covers every page that contains AWS CLI commands', () =>
   expect([...new Set(pageCommands().map(({ page }) => page))].sort()).toEqual([
     'aws.md',
     'aws/access-control.md',
+    'aws/company-account.md',
     'aws/topology.md',
     'operations/disaster-recovery.md',
     'operations/patching.md',

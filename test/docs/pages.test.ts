@@ -10,7 +10,7 @@ const PAGES = globSync(['*.md', 'docs/**/*.md']).sort();
 const FOLDERS = 'app|bin|cli|docs|lib|regions|test|tools';
 /** Adopters add and delete environments, and create the other files when they first need them. */
 const OPTIONAL_FILE =
-  /^regions\/((dev|loadtest|mysqltest|staging|prod|prod-environment)\.ts|accepted-changes\.txt|image-patch\.json)$/;
+  /^regions\/((dev|loadtest|mysqltest|staging|prod|prod-environment)\.ts|accepted-changes\.txt|image-(patch|components)\.json)$/;
 /** `npm run docs` keeps only the policies that the environments need. */
 const POLICY_FILES: readonly string[] = Object.values(DEPLOY_POLICY_FILES);
 const exists = (path: string) => existsSync(path) || OPTIONAL_FILE.test(path) || POLICY_FILES.includes(path);
