@@ -22,7 +22,7 @@ const NAME_PROPERTIES = ['RoleName', 'InstanceProfileName'];
 interface Reason {
   readonly what: string;
   readonly why: string;
-  /** The remedy. */
+  /** The fix. */
   readonly way: readonly string[];
 }
 
@@ -53,7 +53,7 @@ export function explainUnsupportedRoles(stacks: readonly AssembledStack[]): stri
   ].join('\n');
 }
 
-/** @throws Error that names the resources and the remedies. */
+/** @throws Error that names the resources and the fixes. */
 export function requireSupportedRoles(stacks: readonly AssembledStack[]): void {
   const explanation = explainUnsupportedRoles(stacks);
   if (explanation !== undefined) throw new Error(explanation);

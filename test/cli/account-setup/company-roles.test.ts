@@ -6,6 +6,9 @@ import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from '../../../cli/account
 import { operatorPolicy } from '../../../cli/account-setup/operator-policy.ts';
 import { covers, mergeStatements, type Statement } from '../../../cli/account-setup/policy-document.ts';
 import { explainUnsupportedRoles } from '../../../cli/account-setup/unsupported-roles.ts';
+import type { Context } from '../../../cli/deploy/context.ts';
+import { readSources } from '../../../cli/deploy/sources.ts';
+import { writeAssembly } from '../../../cli/deploy/write-assembly.ts';
 import { findRoleRefusals } from '../../../cli/guard/roles.ts';
 import { readAssembly, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { createTopology } from '../../../lib/stacks/topology.ts';
@@ -16,6 +19,7 @@ import { errorsAfter } from '../../regions/changed-environments.ts';
 import { emptyApp } from '../../support/construct-stack.ts';
 import { access, administrator } from '../../support/iam.ts';
 import { asStatements, backupVerdict, deployVerdicts, refusedIn } from '../../support/role-access.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, idOf, resourceIn } from '../../support/topology/changed.ts';
 import { reviewText, sectionsOf } from '../review/support/review-text.ts';
@@ -156,13 +160,22 @@ describe('a change by an Aspect', () => {
       'has an inline policy that does not list its actions',
       'boundaryAllows',
     ],
-  ])('%j is refused with the resource and a remedy, also by the guard', (properties, what, remedy) => {
+  ])('%j is refused with the resource and a fix, also by the guard', (properties, what, fix) => {
     const after = withBoxRole(properties);
     const explanation = explainUnsupportedRoles(after);
     expect(explanation).toMatch(new RegExp(`^  ${BOX}/BoxMachineRole\\w{8} ${what}`, 'm'));
-    expect(explanation).toContain(remedy);
+    expect(explanation).toContain(fix);
     expect(findRoleRefusals({ before: plain, after })).toMatchObject([{ isBreaking: true }]);
     expect(findRoleRefusals({ before: after, after })).toEqual([]);
+  });
+
+  test('stops a deploy before it calls AWS, unless the check is skipped', async () => {
+    const assembly = tempDir();
+    writeAssembly(assembly, withBoxRole({ RoleName: 'acme-box' }, stacksOf(sharedStacks(), 'dev')));
+    const read = (skipCheck: readonly string[]) =>
+      readSources({ environment: fixtureEnvironment('dev'), options: { assembly, skipCheck } } as Context);
+    await expect(read([])).rejects.toThrow(/BoxMachineRole\w+ has the name acme-box.*\n.*--skip-check roles$/);
+    await expect(read(['roles'])).resolves.toMatchObject({ assembly });
   });
 
   test('is followed if it adds a managed policy that the boundary has been extended for', () => {
