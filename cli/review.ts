@@ -5,6 +5,7 @@ import { BaseRefused } from './guard/base.ts';
 import { compareWithCommit } from './guard/compare.ts';
 import { SynthesisFailed } from './project/app.ts';
 import { isEntryPoint } from './project/entry-point.ts';
+import { printedWarnings } from './project/warnings.ts';
 import { reviewMarkdown } from './review/markdown.ts';
 import { reviewChange } from './review/review.ts';
 import { readSourceChanges } from './review/sources.ts';
@@ -33,5 +34,7 @@ if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 function review(baseRef: string | undefined, json: boolean): string {
   const { base, snapshots, comparison } = compareWithCommit(baseRef, process.cwd());
   const report = reviewChange(base, comparison, readSourceChanges(base, snapshots.operatorSettings, process.cwd()));
-  return json ? `${JSON.stringify(report, null, 1)}\n` : reviewMarkdown(report);
+  // A pull request's comment shows only stdout.
+  const warnings = printedWarnings();
+  return json ? `${JSON.stringify({ ...report, warnings }, null, 1)}\n` : reviewMarkdown(report, warnings);
 }

@@ -49,7 +49,8 @@ const STACK_CHANGE_TEXTS: Readonly<Record<StackChange['change'], string>> = {
 /** Smaller changes (dollars per month) appear only in the total. */
 const SHOWN_DOLLARS_MIN = 1;
 
-export function reviewMarkdown(raw: Review): string {
+/** @param warnings what the comparison could not check. They come first, because a long comment loses its end. */
+export function reviewMarkdown(raw: Review, warnings: readonly string[] = []): string {
   const escaped = escapeStrings(raw);
   const { conditions, others, costs } = escaped;
   // These go into code blocks, or are escaped once they are formatted.
@@ -73,6 +74,7 @@ export function reviewMarkdown(raw: Review): string {
     '# What this change does',
     '',
     summaryLine(escaped),
+    ...warnings.flatMap((warning) => ['', `**Warning:** ${escapeMarkdown(warning)}`]),
     ...costSummary(costs),
     ...(escaped.neverDeployed.length === 0
       ? []

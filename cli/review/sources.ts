@@ -13,6 +13,7 @@ import { changedFiles, tryGit } from '../project/git.ts';
 import { RECORDED_IMAGES_FILE, readRecordedImages } from '../project/recorded-images.ts';
 import { installedReleaseSnapshot, LOG_SCHEMA_FILES, releaseSnapshotAt } from '../project/release-snapshot.ts';
 import { findDependentProject } from '../project/root.ts';
+import { warn } from '../project/warnings.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { DEPLOY_POLICY_FILES } from '../topology/stores.ts';
@@ -87,8 +88,8 @@ export function kindsWithSameHash(base: string, folder: string): readonly ImageK
   if (basePatch.requestedAt !== readImagePatch(folder)?.requestedAt) return [];
   const baseStacks = synthesizeCommit(base, folder);
   if (baseStacks === undefined) {
-    console.error(
-      `warning: ${base.slice(0, 12)} does not synthesize with the installed packages, so the review assumes that a changed image recipe is baked. If an Aspect or escape hatch changed it, run \`npx picl-idp release patch\`.`,
+    warn(
+      `${base.slice(0, 12)} does not synthesize with the installed packages, so the review assumes that a changed image recipe is baked. If an Aspect or escape hatch changed it, run \`npx picl-idp release patch\`.`,
     );
     return [];
   }

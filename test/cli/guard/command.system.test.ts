@@ -245,6 +245,24 @@ test(
   TEST_TIMEOUT_MS,
 );
 
+test(
+  'the review repeats a warning in its Markdown and its JSON',
+  () => {
+    const file = join(root, 'bin/idp.ts');
+    const original = readFileSync(file, 'utf8');
+    const withStage = original.replace('createTopology(app,', "createTopology(new Stage(app, 'Extra') && app,");
+    writeFileSync(file, `import { Stage } from 'aws-cdk-lib';\n${withStage}`);
+    const markdown = run('review', 'HEAD');
+    const json = run('review', 'HEAD', '--json');
+    writeFileSync(file, original);
+    const warning =
+      'snapshots, the review and the guard ignore the stacks in the Stage Extra. Check them with `npx cdk diff`.';
+    expect(markdown.stdout.split('\n\n')[2]?.trimEnd()).toBe(`**Warning:** ${warning}`);
+    expect(JSON.parse(json.stdout).warnings).toEqual([warning]);
+  },
+  TEST_TIMEOUT_MS,
+);
+
 describe('with an invalid environment', () => {
   const expectedLines = [
     'invalid environment configuration:',
