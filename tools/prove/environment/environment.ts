@@ -177,7 +177,10 @@ export async function openEnvironment({
     },
     startKilling: createNodeKiller(cluster, { regions: [firstRegion, secondRegion], ...killOptions }),
     services: () => {
-      services ??= startServices([firstRegion, secondRegion], (options) => planRegionServices(cluster, options));
+      // No scenario calls the token server.
+      services ??= startServices([firstRegion, secondRegion], (options) =>
+        planRegionServices(cluster, options).filter(({ name }) => name !== 'tokenserver'),
+      );
       return services;
     },
     recover: async (progress) => {

@@ -49,8 +49,5 @@ export function planRegionServices(
   const box = loadBoxConfig({ parameters, environment: {} });
   const { roles } = planBox(box, { ...options, release: folder, cassandra: cluster.access(region) });
   const overrides = settingOverrides(region, cluster);
-  // No scenario calls the token server.
-  return roles
-    .filter(({ name }) => name !== 'tokenserver')
-    .map((role) => ({ ...role, settings: { ...role.settings, ...overrides[role.name] } }));
+  return roles.map((role) => ({ ...role, settings: { ...role.settings, ...overrides[role.name] } }));
 }
