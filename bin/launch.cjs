@@ -12,6 +12,12 @@ const { buildSync } = require('esbuild');
 
 /** Synthesis normally takes seconds. */
 const TIMEOUT_MS = 300_000;
+const V8_OPTIONS = [
+  // Node can hang on exit while V8's Maglev compiler waits for memory: https://github.com/nodejs/node/issues/54918
+  '--no-maglev',
+  // The CDK's validator is WebAssembly. By default, V8 optimizes much of it that runs too briefly to repay the work.
+  '--wasm-tiering-budget=1000000000',
+];
 
 const [entry, ...args] = process.argv.slice(2);
 if (entry === undefined) throw new RangeError('got no entry point, allowed: ENTRY [ARGUMENTS]');
@@ -28,8 +34,7 @@ try {
 // A concurrent synthesis must not read half a bundle.
 renameSync(partFile, bundle);
 
-// Node can hang on exit while V8's Maglev compiler waits for memory: https://github.com/nodejs/node/issues/54918
-const { status, signal, error } = spawnSync(process.execPath, ['--no-maglev', bundle, ...args], {
+const { status, signal, error } = spawnSync(process.execPath, [...V8_OPTIONS, bundle, ...args], {
   // The CDK sorts tags and dependencies by the rules of the user's language, which would change the templates.
   env: { NODE_COMPILE_CACHE: resolve('.build/compile-cache'), ...process.env, LC_ALL: 'C' },
   stdio: 'inherit',
