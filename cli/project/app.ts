@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { delimiter, dirname, join, resolve } from 'node:path';
+import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { readOptionalJson } from './root.ts';
 
 /** Longer than the launcher's limit, so that the launcher stops a clone's app itself. */
@@ -60,6 +61,8 @@ export function runApp(
       LC_ALL: 'C',
       CDK_OUTDIR: resolve(output),
       CDK_CONTEXT_JSON: JSON.stringify({ ...contextOf(settings, cachedContext), ...extraContext }),
+      // The CDK would let the file that this names override the context.
+      CONTEXT_OVERFLOW_LOCATION_ENV: undefined,
     },
   });
   if (error !== undefined) return { succeeded: false, messages: `"${command}" did not finish: ${error.message}\n` };
@@ -75,6 +78,8 @@ function contextOf(settings: Settings, cachedContext: Context): Context {
     ...(assetMetadata ? { 'aws:cdk:enable-asset-metadata': true } : {}),
     // This adds a metadata resource. Without it, the empty stack of `cdk init` fails validation.
     'aws:cdk:version-reporting': versionReporting,
+    // The commands need all environments, even if the project selects one for the CDK CLI.
+    [ENVIRONMENT_TAG]: '',
   };
 }
 

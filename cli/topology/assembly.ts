@@ -73,7 +73,7 @@ export interface StackResource {
   readonly resource: Resource;
 }
 
-/** The assembly is missing or malformed, has an unresolved lookup, or lacks the requested environment. */
+/** The assembly is missing, malformed or incomplete, has an unresolved lookup, or lacks the requested environment. */
 export class AssemblyRefused extends Error {
   override readonly name = 'AssemblyRefused';
 }
@@ -108,7 +108,8 @@ const templateSchema = z.looseObject({
 /**
  * Reads the stacks of the environments and the release stacks, in manifest order.
  * @param folder the output directory of `cdk synth`, for example `cdk.out`.
- * @throws AssemblyRefused if the assembly is missing or malformed, or if these stacks contain a lookup's dummy value.
+ * @throws AssemblyRefused if the assembly is missing or malformed, if it was synthesized for one environment only, or if
+ * these stacks contain a lookup's dummy value.
  */
 export function readAssembly(folder: string): readonly AssembledStack[] {
   return readWholeAssembly(folder).stacks;
@@ -123,6 +124,7 @@ export function readWholeAssembly(folder: string): Assembly {
   const idsOfType = (type: string) =>
     Object.keys(artifacts).filter((id) => artifacts[id]?.type === type && idsToRead.includes(id));
   const stackIds = idsOfType(STACK_TYPE);
+  for (const id of stackIds) requireNoSelection(folder, id);
   const stackArtifacts = stackIds.map((id) => ({
     id,
     ...validate(stackArtifact, artifacts[id], `${id} in ${MANIFEST}`),
@@ -289,6 +291,15 @@ export function isReleaseStack({ name }: Pick<AssembledStack, 'name'>): boolean 
 /** Whether an adopter added the stack to a clone's app. Only snapshots, the review and the guard read such stacks. */
 export function isAddedStack(stack: Pick<AssembledStack, 'name' | 'environment'>): boolean {
   return stack.environment === undefined && !isReleaseStack(stack);
+}
+
+/** A deploy derives an account's shared policies from the stacks of all environments, so none may be left out. */
+function requireNoSelection(folder: string, stackId: string): void {
+  const file = join(folder, `${stackId}.metadata.json`);
+  if (existsSync(file) && readFileSync(file, 'utf8').includes(`"type": "${ENVIRONMENT_TAG}"`))
+    throw new AssemblyRefused(
+      `assembly: ${resolve(folder)} was synthesized with the context value ${ENVIRONMENT_TAG}, which leaves stacks out; run "npx picl-idp synth" in the project to recreate it`,
+    );
 }
 
 function bootstrapRequirement({

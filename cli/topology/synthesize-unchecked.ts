@@ -6,6 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
+import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { createTopology } from '../../lib/stacks/topology.ts';
 import type { Environments } from '../../regions/environments.ts';
@@ -24,7 +25,9 @@ export function synthesizeUnchecked(environments: Environments, folder: string, 
   writeFileSync(join(release, 'release.json'), JSON.stringify({ contentHash }));
   const { context } = readOptionalJson(join(PACKAGE_ROOT, 'cdk.json'));
   process.env['CDK_VALIDATION'] = 'false';
-  const app = new App({ context, outdir: folder, analyticsReporting: false });
+  // An environment that cdk.json selects is not among these.
+  const postCliContext = { [ENVIRONMENT_TAG]: '' };
+  const app = new App({ context, postCliContext, outdir: folder, analyticsReporting: false });
   createTopology(app, environments, { folder: release, contentHash });
   app.synth();
 }

@@ -8,24 +8,28 @@ import { imagesOf, type Release } from '../image/machine-image.ts';
 import { checkMachinesCanRead } from '../machine/launch-template.ts';
 import { BoxStack } from './box-stack.ts';
 import { createReleases } from './releases.ts';
+import { omitOtherEnvironments, selectedEnvironment } from './selection.ts';
 import { createTwoRegions, type TwoRegionsOptions } from './two-regions.ts';
 
 /**
  * @param release the output of `npm run release`, for environments that build their AMIs during the deploy.
  * @throws NotBaked if the AMIs recorded in `regions/` are too old. The error lists every setting that they do not
  * support.
+ * @throws EnvironmentsWrong if the context value `picl-idp:environment` names no environment.
  */
 export function createTopology(
   scope: Construct,
   { environments, recordedImages, releases }: Environments,
   release: Release,
 ): void {
+  const selected = selectedEnvironment(scope, environments);
   const images = { built: imagesOf(release), recorded: recordedImages, releases };
   requireBakingRegions(release.imageComponents ?? [], environments);
   for (const environment of environments) createEnvironment(scope, { environment, images });
   createReleases(scope, release, environments);
   // Verify that the code in each AMI supports the settings that its instances will receive.
   checkMachinesCanRead(scope);
+  if (selected !== undefined) omitOtherEnvironments(scope, selected);
 }
 
 function createEnvironment(scope: Construct, options: TwoRegionsOptions): void {

@@ -24,7 +24,7 @@ export interface Resource {
   readonly UpdatePolicy?: any;
 }
 
-const { context } = JSON.parse(readFileSync('cdk.json', 'utf8')) as { context: Record<string, unknown> };
+const context = { ...JSON.parse(readFileSync('cdk.json', 'utf8')).context, 'picl-idp:environment': '' };
 
 export const [DEV, LOADTEST, PROD] = ['dev', 'loadtest', 'prod'].map(fixtureEnvironment) as [
   Environment,

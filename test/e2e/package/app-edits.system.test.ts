@@ -158,6 +158,14 @@ function testEdits(project: Project, edits: readonly Edit[]): () => Promise<read
     expect(await outputOf(project, project.cli, 'review', 'HEAD')).toContain('No template changes.');
   });
 
+  test('an environment selected in cdk.json affects only the CDK CLI', async () => {
+    replaceIn(project.root, 'cdk.json', '"context": {', '$& "picl-idp:environment": "dev",');
+    expect([...(await cdkTemplates(project))]).toEqual([[BOX, baseTemplates.get(BOX)]]);
+    await outputOf(project, ...project.snapshotTest);
+    expect(await outputOf(project, project.cli, 'review', 'HEAD')).toContain('No template changes.');
+    expect(await outputOf(project, project.cli, 'guard', '--base', 'HEAD')).toContain('Guard passed');
+  });
+
   test.each(edits)('the review, the snapshot test and the guard see $kind', async ({ apply, stacks, finding }) => {
     apply(project);
     expect(await stacksThatCdkChanges()).toEqual(stacks);

@@ -13,7 +13,7 @@ import { readEnvironments } from '../../../../regions/environments.ts';
 import { changedEnvironments } from '../../../regions/changed-environments.ts';
 import { CHANGED } from './changes.ts';
 
-const { context } = JSON.parse(readFileSync('cdk.json', 'utf8')) as { context: Record<string, unknown> };
+const context = { ...JSON.parse(readFileSync('cdk.json', 'utf8')).context, 'picl-idp:environment': '' };
 // Validation takes seconds for each template.
 process.env['CDK_VALIDATION'] = 'false';
 
