@@ -10,6 +10,7 @@ import { flushToDisk } from '../../platform/atomic-file.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
 import type { Log } from '../../platform/log.ts';
+import { nextSteadyTime, type Uptime } from '../../platform/steady-clock.ts';
 import { readManifest } from '../archive/archive.ts';
 import { describeExposure } from '../archive/disk.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';
@@ -22,7 +23,6 @@ import { chooseName } from './names.ts';
 import { presentBackups, withForeignBackups, withNoticesDismissed, withPresence } from './notices.ts';
 import { type Retention, selectExpired } from './retention.ts';
 import type { BackupList } from './status.ts';
-import { nextSteadyTime, type Uptime } from './steady-clock.ts';
 
 export interface BackupFolderOptions {
   readonly folder: string;

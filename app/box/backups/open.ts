@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { ConfigError } from '../../platform/config.ts';
 import type { Log } from '../../platform/log.ts';
+import { readUptime } from '../../platform/steady-clock.ts';
 import { trackFiles } from '../../storage/sqlite-open-files.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../data-folder/layout.ts';
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../options/config.ts';
@@ -10,7 +11,6 @@ import { operatorCommand } from '../options/operator-command.ts';
 import { openBackupFolder } from './backup-folder.ts';
 import { writeVerifiedArchive } from './backup-process.ts';
 import { createScheduler, type StartingScheduler } from './scheduler.ts';
-import { readUptime } from './steady-clock.ts';
 
 const DEFAULT_DAYS = 7;
 const DEFAULT_WEEKS = 4;

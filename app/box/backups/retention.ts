@@ -1,8 +1,8 @@
 /** Decides which scheduled backups to keep. Days and weeks are those of the steady clock, in the host's time zone. */
 
 import { DAY_MS } from '../../platform/durations.ts';
+import { type ClockReading, steadyTimeOf } from '../../platform/steady-clock.ts';
 import { isIncomplete } from './names.ts';
-import { type BackupTimes, steadyTimeOf } from './steady-clock.ts';
 
 /** How many backups are kept that were not the first of their day. */
 const EXTRAS_MAX = 3;
@@ -16,7 +16,7 @@ export interface Retention {
   readonly weeks: number;
 }
 
-interface DatedBackup extends BackupTimes {
+interface DatedBackup extends ClockReading {
   readonly name: string;
   /** Set if the backup preceded a migration. Equal values mean that the same migrations were pending. */
   readonly pendingMigrations?: string | undefined;

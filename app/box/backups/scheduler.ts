@@ -2,6 +2,7 @@
 
 import { HOUR_MS } from '../../platform/durations.ts';
 import type { Log } from '../../platform/log.ts';
+import type { Uptime } from '../../platform/steady-clock.ts';
 import { DataFolderRefused } from '../data-folder/data-folder.ts';
 import type { Stoppable } from '../processes/shutdown.ts';
 import type { BackupFolder } from './backup-folder.ts';
@@ -9,7 +10,6 @@ import { createFolderRefresher, describeFailure } from './folder-refresher.ts';
 import { type FormatCommand, listNotices, presentBackups } from './notices.ts';
 import { isBackupOverdue, NIGHTLY_HOUR, nextAttemptAt } from './schedule.ts';
 import type { BackupList, BackupStatus } from './status.ts';
-import type { Uptime } from './steady-clock.ts';
 import { readTimeZone } from './time-zone.ts';
 
 /** How often the scheduler checks the clock. One long timer would miss a suspended host or a corrected clock. */

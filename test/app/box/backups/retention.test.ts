@@ -2,8 +2,8 @@
 
 import { expect, test } from '@jest/globals';
 import { type Retention, selectExpired } from '../../../../app/box/backups/retention.ts';
-import { type BackupTimes, nextSteadyTime } from '../../../../app/box/backups/steady-clock.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
+import { type ClockReading, nextSteadyTime } from '../../../../app/platform/steady-clock.ts';
 
 const DEFAULT = { days: 7, weeks: 4 };
 
@@ -23,7 +23,7 @@ const inThePast = (name: string) => `${name.replace('2027', '2021')}@${name}`;
  * incomplete backup.
  */
 function keptAfter(names: readonly string[], retention: Retention = DEFAULT, { reboots = false } = {}) {
-  let kept: (BackupTimes & { label: string; name: string; pendingMigrations: string | undefined })[] = [];
+  let kept: (ClockReading & { label: string; name: string; pendingMigrations: string | undefined })[] = [];
   for (const label of names) {
     const [times = '', pendingMigrations] = label.replace('!', '').split(' ');
     const [madeAt = 0, realTime = madeAt] = times.split('@').map((time) => new Date(time).getTime());

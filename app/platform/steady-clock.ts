@@ -1,12 +1,12 @@
 /**
- * Dates backups by the time that has really passed between them, so that a wrong system clock expires nothing. The
- * steady time starts at the system time of the first backup, and then follows the host's uptime.
+ * Measures the time that has really passed, so that a wrong system clock expires no backup or password version. The
+ * steady time starts at the system time of the first reading, and then follows the host's uptime.
  */
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
-import { DAY_MS } from '../../platform/durations.ts';
+import { DAY_MS } from './durations.ts';
 
 /** Across a reboot, only the system clock shows the time that has passed. A longer gap than this is not trusted. */
 const GAP_MS_MAX = 35 * DAY_MS;
@@ -17,8 +17,8 @@ export interface Uptime {
   readonly ms: number;
 }
 
-/** Times are in ms since the epoch. Version 0.6.0 recorded only `madeAt`. */
-export interface BackupTimes {
+/** Times are in ms since the epoch. The backups of version 0.6.0 have only `madeAt`. */
+export interface ClockReading {
   /** By the system clock. */
   readonly madeAt: number;
   readonly steadyAt?: number | undefined;
@@ -41,12 +41,12 @@ function readBootId(): string {
   }
 }
 
-export function steadyTimeOf({ steadyAt, madeAt }: BackupTimes): number {
+export function steadyTimeOf({ steadyAt, madeAt }: ClockReading): number {
   return steadyAt ?? madeAt;
 }
 
-/** Returns the steady time of the backup that follows `previous`. */
-export function nextSteadyTime(previous: BackupTimes | undefined, madeAt: number, current: Uptime): number {
+/** Returns the steady time of the reading that follows `previous`. */
+export function nextSteadyTime(previous: ClockReading | undefined, madeAt: number, current: Uptime): number {
   if (previous === undefined) return madeAt;
   // The uptime of a restarted system container goes back, although the boot id may stay.
   if (previous.uptime?.bootId === current.bootId && previous.uptime.ms <= current.ms)
