@@ -6,6 +6,7 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import type { Log } from '../../../platform/log.ts';
+import { readUptime, type Uptime } from '../../../platform/steady-clock.ts';
 import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite-open-files.ts';
 import { watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
 import type { Caller, RecordStore, Task } from '../ports.ts';
@@ -41,6 +42,8 @@ interface SqliteOptions {
   readonly passwordHistoryDays?: number | undefined;
   /** Hundredths of a second since the epoch. */
   readonly now: () => number;
+  /** @default the host's uptime */
+  readonly readUptime?: () => Uptime;
   /** @default fdatasync */
   readonly flushFile?: FlushFile;
   /** The path that the next start will open. @default the database's real path */
@@ -65,8 +68,9 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
   // The connection is read-only if an earlier run lost its files, and saved a copy that the operator must deal with.
   const isWritable = openFiles.problem() === undefined;
   const addresses = isWritable ? saveCurrentAddress(database, address) : readAddresses(database);
-  const historySettings = isWritable ? startRecording(database, passwordHistoryDays, now) : undefined;
-  const { days = 0, recordingSince = null } = historySettings ?? {};
+  const clocks = { now, readUptime: options.readUptime ?? readUptime };
+  const historySettings = isWritable ? startRecording(database, passwordHistoryDays, clocks) : undefined;
+  const { days = 0, recordingSince = null, clock } = historySettings ?? {};
 
   // These must follow the startup writes above, because they stop SQLite from waiting for locks and flushing by itself.
   const writeLock = watchWriteLock(database);
@@ -84,7 +88,7 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
     owners: createOwners(database, writeLock.noteFailure),
     leases: createLeases(database),
     health: createStorageHealth(database, { now: () => performance.now() }),
-    history: createHistoryRemoval(database, days, now),
+    history: createHistoryRemoval(database, clock, now),
   };
   const deps = {
     ...components,
@@ -98,13 +102,13 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
 
   const userOperations = { ...createReadOperations(deps), ...createWriteOperations(deps) };
   // A password history that no longer records is hidden from users, but cleanup still expires its entries.
-  const isRecordingHistory = recordingSince !== null;
+  const isRecordingHistory = clock !== undefined && recordingSince !== null;
   const hasPasswordHistory = historySettings !== undefined;
   return {
     // The write runner makes writes wait for another program's lock, and explains their errors.
     users: writeRunner.wrap(userOperations),
     passwordHistory: isRecordingHistory
-      ? writeRunner.wrapHistory(createHistoryOperations(database, { ...deps, days, recordingSince }))
+      ? writeRunner.wrapHistory(createHistoryOperations(database, { ...deps, days, recordingSince, clock }))
       : undefined,
     admin: createAdminOperations({ ...deps, uncachedReader, hasPasswordHistory, openFiles, writeRunner, flusher }),
     addresses,

@@ -2,12 +2,14 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import type { PasswordVersion } from '../../../../domain/password-history/api.ts';
+import { DAY_MS } from '../../../../platform/durations.ts';
 import type { Caller, HistoryCursor, PasswordHistoryOperations, Task } from '../../ports.ts';
-import { fromSyncTime } from '../../times.ts';
+import { fromSyncTime, toSyncTime } from '../../times.ts';
 import type { Cleaner } from '../cleaner.ts';
 import type { Flusher } from '../flusher.ts';
 import { rowsForOneStep } from '../steps.ts';
-import { expiryCutoff, type HistoryRemoval } from './removal.ts';
+import type { ExpiryClock } from './expiry-clock.ts';
+import type { HistoryRemoval } from './removal.ts';
 
 /** A page also ends after one step's bytes. */
 const PAGE_VERSIONS = 500;
@@ -16,6 +18,7 @@ const FIRST_PAGE: HistoryCursor = [Number.MAX_SAFE_INTEGER, 0];
 interface Dependencies {
   readonly days: number;
   readonly recordingSince: number;
+  readonly clock: ExpiryClock;
   readonly history: HistoryRemoval;
   readonly cleaner: Cleaner;
   readonly prepareAccess: (caller: Caller) => Task;
@@ -31,7 +34,7 @@ interface ListedRow {
 }
 
 export function createHistoryOperations(database: DatabaseSync, deps: Dependencies): PasswordHistoryOperations {
-  const { days, recordingSince, history, cleaner, prepareAccess, flush, now } = deps;
+  const { days, recordingSince, clock, history, cleaner, prepareAccess, flush, now } = deps;
   const ofUser = 'history = (SELECT number FROM passwordHistories WHERE uid = ?)';
   const selectWipes = database.prepare(`SELECT number FROM passwordHistoryWipes WHERE ${ofUser}`);
   const selectKeys = database.prepare(
@@ -51,7 +54,7 @@ export function createHistoryOperations(database: DatabaseSync, deps: Dependenci
     if (!isEnabledFor(owner)) return now();
     const removedUntil = Number(selectCompleteSince.get(uid)?.['completeSince'] ?? 0);
     const erasedAt = Number(selectAccount.get(owner)?.['erasedAt'] ?? 0);
-    return Math.max(expiryCutoff(now(), days), recordingSince, removedUntil, erasedAt);
+    return Math.max(now() - toSyncTime(days * DAY_MS), recordingSince, removedUntil, erasedAt);
   };
   const readVersion = ({ row, replacedAt }: ListedRow): PasswordVersion => {
     const { id, payload, modified } = selectVersion.get(row) as Omit<PasswordVersion, 'replacedAt'>;
@@ -66,7 +69,7 @@ export function createHistoryOperations(database: DatabaseSync, deps: Dependenci
       // A wiped collection's records become versions only as they are removed.
       for (const { number } of selectWipes.all(uid)) yield* cleaner.finishDeletion(Number(number));
       yield* history.trim(uid);
-      const cutoff = expiryCutoff(now(), days);
+      const cutoff = clock.cutoff();
       const found = selectRows.all(uid, ...(after ?? FIRST_PAGE), cutoff) as unknown as readonly ListedRow[];
       const rows = rowsForOneStep(found.slice(0, PAGE_VERSIONS));
       const last = rows.length < found.length ? rows.at(-1) : undefined;

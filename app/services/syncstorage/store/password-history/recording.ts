@@ -7,6 +7,7 @@ import type { DatabaseSync } from 'node:sqlite';
 import { isThunderbirdUser } from '../../../../domain/assignments/account-users.ts';
 import { RECORD_OVERHEAD_BYTES } from '../../rules.ts';
 import { inTransaction } from '../steps.ts';
+import { type ExpiryClock, type HostClocks, startExpiryClock } from './expiry-clock.ts';
 import { ERASE_ALL_HISTORIES, ROLLBACK_TRIGGERS } from './schema.ts';
 
 /** Firefox's record has about 400 bytes. The limit bounds the response that carries all of a user's earlier keys. */
@@ -17,7 +18,7 @@ export function isHistoryCollection(collection: string): boolean {
   return collection === 'passwords' || collection === 'crypto';
 }
 
-export interface HistorySettings {
+interface HistorySettings {
   readonly days: number;
   /** In hundredths of a second since the epoch. Null if nothing is recorded. */
   readonly recordingSince: number | null;
@@ -31,23 +32,28 @@ export interface HistorySettings {
 export function startRecording(
   database: DatabaseSync,
   days: number | undefined,
-  now: () => number,
-): HistorySettings | undefined {
+  clocks: HostClocks,
+): (HistorySettings & { readonly clock: ExpiryClock }) | undefined {
   const readSettings = () =>
     database.prepare('SELECT days, recordingSince FROM passwordHistorySettings').get() as HistorySettings | undefined;
   if (!days && readSettings() === undefined) return undefined;
   if (days === 0) return void inTransaction(database, () => database.exec(ERASE_ALL_HISTORIES));
-  inTransaction(database, () => {
+  const started = inTransaction(database, () => {
+    if (readSettings() === undefined) database.exec('DELETE FROM passwordHistoryClock');
     database.exec(CLOSE_GAPS);
-    if (days === undefined) return database.exec('UPDATE passwordHistorySettings SET recordingSince = NULL');
-    database.prepare(SAVE_SETTINGS).run(days, now());
-    database.exec(ROLLBACK_TRIGGERS);
+    if (days === undefined) database.exec('UPDATE passwordHistorySettings SET recordingSince = NULL');
+    else {
+      database.prepare(SAVE_SETTINGS).run(days, clocks.now());
+      database.exec(ROLLBACK_TRIGGERS);
+    }
+    const settings = readSettings() as HistorySettings;
+    return { ...settings, clock: startExpiryClock(database, settings.days, clocks) };
   });
-  database.function('syncTimeNow', () => now());
+  database.function('versionSavedAt', () => started.clock.savedAt());
   database.function('isThunderbirdUser', { deterministic: true }, (owner) => Number(isThunderbirdUser(String(owner))));
   database.exec(UPKEEP_TRIGGERS);
   if (days !== undefined) database.exec(RECORDING_TRIGGERS);
-  return readSettings();
+  return started;
 }
 
 const SAVE_SETTINGS = `INSERT INTO passwordHistorySettings VALUES (1, ?1, ?2)
@@ -101,7 +107,7 @@ const ensureHistory = (collection: string) =>
  */
 const RECORDING_TRIGGERS = `
   CREATE TEMP VIEW recordedCollections AS
-    SELECT number, uid, name, users.modified AS replacedAt, syncTimeNow() AS savedAt,
+    SELECT number, uid, name, users.modified AS replacedAt, versionSavedAt() AS savedAt,
       (SELECT number FROM passwordHistories WHERE passwordHistories.uid = collections.uid) AS history
     FROM collections CROSS JOIN users USING (uid) CROSS JOIN owners USING (uid)
     WHERE name IN ('passwords', 'crypto') AND NOT isThunderbirdUser(owner)

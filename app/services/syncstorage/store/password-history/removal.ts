@@ -1,11 +1,10 @@
 /** Removes versions from the password history: by erasure, by age, and beyond a user's limits. */
 
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
-import { DAY_MS } from '../../../../platform/durations.ts';
 import { INTERNAL_LIMITS } from '../../limits.ts';
 import type { Caller } from '../../ports.ts';
-import { toSyncTime } from '../../times.ts';
 import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from '../steps.ts';
+import type { ExpiryClock } from './expiry-clock.ts';
 
 const { passwordHistoryBytes, passwordHistoryKeys } = INTERNAL_LIMITS;
 
@@ -39,13 +38,15 @@ interface HistoryRow {
   readonly bytes: number;
 }
 
-/** Versions that were saved at this time or earlier have expired. */
-export function expiryCutoff(now: number, days: number): number {
-  return now - toSyncTime(days * DAY_MS);
-}
-
-/** @param now hundredths of a second since the epoch */
-export function createHistoryRemoval(database: DatabaseSync, days: number, now: () => number): HistoryRemoval {
+/**
+ * @param clock undefined if the file has no password history
+ * @param now hundredths of a second since the epoch
+ */
+export function createHistoryRemoval(
+  database: DatabaseSync,
+  clock: ExpiryClock | undefined,
+  now: () => number,
+): HistoryRemoval {
   const prepareSelection = (where: string, offset = 0) => {
     const select = database.prepare(
       `SELECT rowid AS row, bytes FROM passwordVersions AS version WHERE ${where} LIMIT ${STEP_RECORDS} OFFSET ${offset}`,
@@ -123,7 +124,7 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
     erase: (uid) => eraseUid(uid, true),
     discard: (uid) => eraseUid(uid, false),
     eraseIfKeyChanged: ({ uid, keyId }) => {
-      if (days === 0 || keyId === undefined || selectKeyId.get(uid)?.['keyId'] === keyId) return;
+      if (clock === undefined || keyId === undefined || selectKeyId.get(uid)?.['keyId'] === keyId) return;
       inTransaction(database, () => {
         eraseUid(uid, true);
         saveKeyId.run(uid, keyId);
@@ -148,8 +149,10 @@ export function createHistoryRemoval(database: DatabaseSync, days: number, now: 
       }
     },
     clean: () =>
+      clock !== undefined &&
       inTransaction(database, () => {
-        const cutoff = expiryCutoff(now(), days);
+        clock.tick();
+        const cutoff = clock.cutoff();
         return [
           cleanAnyErased(),
           remove(selectExcess(findOversized.get() as HistoryRow | undefined)),

@@ -10,6 +10,7 @@
  * - `passwordHistoryKeyIds` has the `fxa_kid` of the tokens that wrote each uid's versions.
  * - `passwordHistoryAccounts` is keyed by owner, so that it outlives a uid.
  * - `passwordHistorySettings` has a row once the history has been on. `recordingSince` is NULL while it is off.
+ * - `passwordHistoryClock` has the last reading of the clock in `expiry-clock.ts`. An outdated one only delays expiry.
  */
 export const PASSWORD_HISTORY_TABLES = `
   CREATE TABLE IF NOT EXISTS passwordHistories (
@@ -32,6 +33,10 @@ export const PASSWORD_HISTORY_TABLES = `
   ) STRICT;
   CREATE TABLE IF NOT EXISTS passwordHistorySettings (
     id INTEGER PRIMARY KEY, days INTEGER NOT NULL, recordingSince INTEGER
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordHistoryClock (
+    id INTEGER PRIMARY KEY, systemAt INTEGER NOT NULL, steadyAt INTEGER NOT NULL, bootId TEXT NOT NULL,
+    uptimeMs INTEGER NOT NULL, lagSince INTEGER NOT NULL, lagMs INTEGER NOT NULL
   ) STRICT;
   CREATE TABLE IF NOT EXISTS passwordHistoryGaps (uid INTEGER PRIMARY KEY, mustErase INTEGER NOT NULL) STRICT`;
 

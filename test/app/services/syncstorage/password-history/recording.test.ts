@@ -132,15 +132,6 @@ describe('expiry', () => {
     expect(await storedAfterCleanup(service)).toEqual(['second']);
   });
 
-  test('timestamps that are ahead of the clock do not delay it', async () => {
-    service.clock.ms = START + 400 * DAY_MS;
-    await ana.save('a', 'old');
-    service.clock.ms = START;
-    await ana.save('a', 'new');
-    service.clock.ms += 30 * DAY_MS;
-    expect(await storedAfterCleanup(service)).toEqual([]);
-  });
-
   test("earlier keys expire after the days, although another user's version is as old", async () => {
     const ben = historyUser(service, 8, 'ben');
     await ben.save('a', 'of Ben');

@@ -41,6 +41,8 @@ interface ServiceOptions {
   /** The per-user quota. */
   readonly quotaBytes?: number;
   readonly passwordHistoryDays?: number | undefined;
+  /** @default an uptime that advances with `clock` */
+  readonly readUptime?: () => { bootId: string; ms: number };
   /** The database file. Defaults to an in-memory database, which is much faster. */
   readonly file?: string;
   /** The address of the node. */
@@ -60,10 +62,10 @@ interface ServiceOptions {
 export function openStorageService(options: ServiceOptions = {}) {
   const { quotaBytes, passwordHistoryDays, file = ':memory:', node = NODE, earlierNode = node } = options;
   const database = openRecords(file, { finishesCommits: false });
-  const { clock = { ms: START } } = options;
+  const { clock = { ms: START }, readUptime = () => ({ bootId: 'boot', ms: clock.ms }) } = options;
   const now = () => Math.floor(clock.ms / 10);
   saveCurrentAddress(database, earlierNode);
-  const store = createSqliteStore(database, { address: node, quotaBytes, passwordHistoryDays, now });
+  const store = createSqliteStore(database, { address: node, quotaBytes, passwordHistoryDays, now, readUptime });
   return {
     ...serveStore(store, clock, options),
     database,
