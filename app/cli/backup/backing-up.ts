@@ -17,6 +17,9 @@ import { checkSourceFolder } from './source-checks.ts';
 import { refuseTerminalOutput } from './streams.ts';
 import { operatorNotes } from './summary.ts';
 
+const NOT_COMPACTED =
+  'This backup may hold deleted Sync data and erased password versions. Removing them needs free space for two copies of records.sqlite.';
+
 interface BackupOptions {
   /** The data folder, as given with `--data`. */
   readonly data: string;
@@ -75,7 +78,7 @@ async function writeBackup(
       await checkFreeSpace(workParent, databaseBytes);
       const snapshotFolder = join(workFolder, 'copy');
       const snapshot = await takeSnapshot(dataFolder, snapshotFolder, progress);
-      const onBytes = createProgressReporter(progress, { what: 'compressed', all: databaseBytes });
+      const onBytes = createProgressReporter(progress, { what: 'compressed', all: measureDatabases(snapshotFolder) });
       const archive = packFiles(snapshotFolder, { names: snapshot.names, onBytes });
       const bytes = await writeArchive(archive, destination, { workFolder, storageClass });
       return { ...snapshot, dataFolder, destination, bytes };
@@ -90,8 +93,8 @@ async function writeBackup(
   }
 }
 
-async function listWarnings({ checked, destination }: BackupResult): Promise<readonly string[]> {
-  const warnings = operatorNotes(checked.summary);
+async function listWarnings({ checked, isCompacted, destination }: BackupResult): Promise<readonly string[]> {
+  const warnings = [...operatorNotes(checked.summary), ...(isCompacted ? [] : [NOT_COMPACTED])];
   if (destination.kind !== 'file') return warnings;
   const permissionsWarning = await describeExposure(destination.location);
   return permissionsWarning === undefined ? warnings : [...warnings, permissionsWarning];

@@ -8,6 +8,7 @@ import { DATABASES, realPathOf } from '../../box/data-folder/layout.ts';
 import { isRestoreInterrupted } from '../../box/data-folder/replacing.ts';
 import type { progressLine } from '../options.ts';
 import { type CheckedCopy, checkCopy, failuresOf } from './checking.ts';
+import { compactRecords } from './compacting.ts';
 import { copyData } from './copying.ts';
 import { newBackupId, recordBackup } from './files.ts';
 import { createProgressReporter } from './progress.ts';
@@ -24,6 +25,8 @@ export interface Snapshot {
   readonly leftOut: readonly string[];
   /** What the checks of the snapshot and of the data folder have found. */
   readonly checked: CheckedCopy;
+  /** False if the copy may still hold deleted data, because there was no room to remove it. */
+  readonly isCompacted: boolean;
 }
 
 /**
@@ -49,6 +52,9 @@ export async function takeSnapshot(
   const problems = [...copied.unreadable.values(), ...copyCheck.problems, ...source.folderProblems];
   const checked = { ...copyCheck, problems };
 
+  progress.print('compacting');
+  const isCompacted = await compactRecords(snapshotFolder);
+
   // A changed inode reveals that a database was replaced during the copy, for example by a restore.
   if (isRestoreInterrupted(dataFolder) || readDatabaseInodes(dataFolder) !== inodesBefore)
     throw new Error(`the databases in ${dataFolder} were replaced during the backup: run it again`);
@@ -70,7 +76,7 @@ export async function takeSnapshot(
     users: await countUsers(snapshotFolder),
     isIncomplete: failuresOf(checked).length > 0,
   });
-  return { madeAt, checked, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
+  return { madeAt, checked, isCompacted, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
 }
 
 /** Returns the size in bytes of the databases and their write-ahead logs, which estimates the size of a snapshot. */
