@@ -42,6 +42,14 @@ export interface MailStatus {
   readonly server: string;
 }
 
+export interface ReplacedFolder {
+  readonly path: string;
+  /** The time of the restore. */
+  readonly madeAt: number;
+  /** Null if the folder cannot be read. */
+  readonly bytes: number | null;
+}
+
 export interface Status {
   readonly version: string;
   readonly checks: readonly HealthCheck[];
@@ -55,6 +63,10 @@ export interface Status {
   readonly backupList: BackupList | null;
   /** Null if the server sends no email. */
   readonly mail: MailStatus | null;
+  /** 0 if the password history is off. */
+  readonly passwordHistoryDays: number;
+  /** What restores have replaced, newest first. Null if the data folder cannot be read. */
+  readonly replacedFolders: readonly ReplacedFolder[] | null;
 }
 
 export interface Account {

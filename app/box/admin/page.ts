@@ -43,7 +43,10 @@ const SIGN_IN = `<section id="setup" hidden>
 
 const SERVER = `<div><dt>Version</dt><dd id="version"></dd></div>
 <div><dt>Disk</dt><dd id="disk"></dd></div>
+<div id="replaced" hidden><dt>Left by restores</dt><dd><p id="replaced-summary"></p><details><summary>All folders</summary><ul id="replaced-folders"></ul></details></dd></div>
 <div><dt>Capacity</dt><dd id="capacity"></dd></div>`;
+
+const PASSWORD_HISTORY = '<div><dt>Password history</dt><dd id="password-history"></dd></div>';
 
 const STATUS = `<div><dt>Health</dt><dd id="health"></dd></div>
 <div><dt>Backups</dt><dd><div id="backups"></div><details id="backup-list" hidden><summary>All backups</summary><ul id="backup-files"></ul></details><p class="buttons"><button type="button" id="back-up" class="second" hidden>Back up now</button><button type="button" id="dismiss" class="second" hidden>Dismiss the notice</button></p></dd></div>`;
@@ -122,7 +125,7 @@ ${hasLocalAccounts ? INVITATION : `${REJECTED_USERS}\n${ALLOW_FORM}`}
 <h2>Server</h2>
 <dl>
 ${SERVER}
-${hasLocalAccounts ? MAIL : ''}
+${hasLocalAccounts ? PASSWORD_HISTORY + MAIL : ''}
 </dl>
 </section>`;
 }

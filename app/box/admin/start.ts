@@ -67,8 +67,9 @@ export async function startAdmin(plan: BoxPlan, context: AdminContext): Promise<
   const mail = describeMail(dbwriterConfig, plan.mailUrl);
   // Opened at the start, like the dbwriter's, so that a test cannot pass with a login that the dbwriter has not read.
   const transport = await openTransport(dbwriterConfig);
+  const passwordHistoryDays = config.BOX_PASSWORD_HISTORY_DAYS ?? 0;
   const registerRoutes = (api: FastifyInstance) => {
-    registerStatusRoutes(api, { folder, writer, checkHealth, backups, mail, log });
+    registerStatusRoutes(api, { folder, writer, checkHealth, backups, mail, passwordHistoryDays, log });
     registerMailRoutes(api, { mail, transport, now, log });
     if (hasLocalAccounts) registerAccountRoutes(api, { writer, quotaBytes, log });
     else registerSyncUserRoutes(api, { folder, writer, rejectedUsers, quotaBytes, log });

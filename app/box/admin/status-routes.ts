@@ -10,6 +10,7 @@ import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { BackupScheduler } from '../backups/scheduler.ts';
 import type { CheckHealth, CheckResult } from '../health/health.ts';
 import type { HealthCheck, MailStatus, Status, StorageNode } from './api.ts';
+import { listReplacedFolders } from './replaced-folders.ts';
 import { AdminError, logChange } from './requests.ts';
 
 const BACKUPS_OFF = 'Backups are off. Start the server with --backups FOLDER.';
@@ -32,23 +33,37 @@ export interface StatusRouteOptions {
   /** Undefined without `--backups`. */
   readonly backups: BackupScheduler | undefined;
   readonly mail: MailStatus | null;
+  /** 0 if the password history is off. */
+  readonly passwordHistoryDays: number;
   readonly log: Log;
 }
 
 export function registerStatusRoutes(api: FastifyInstance, options: StatusRouteOptions): void {
-  const { folder, writer, checkHealth, backups, mail, log } = options;
+  const { folder, writer, checkHealth, backups, mail, passwordHistoryDays, log } = options;
   const version = readVersion();
 
   api.get('/status', async (): Promise<Status> => {
     // The status matters most when parts of the server fail. The health checks report the reasons.
-    const [results, disk, nodes, backupStatus] = await Promise.all([
+    const [results, disk, nodes, backupStatus, replacedFolders] = await Promise.all([
       checkHealth(),
       measureDisk(folder).catch(() => null),
       listNodes(writer).catch(() => null),
       backups?.refreshStatus() ?? null,
+      listReplacedFolders(folder).catch(() => null),
     ]);
     const backupList = backups?.list() ?? null;
-    return { version, checks: results.map(withFix), disk, nodes, backups: backupStatus, backupList, mail };
+    const checks = results.map(withFix);
+    return {
+      version,
+      checks,
+      disk,
+      nodes,
+      backups: backupStatus,
+      backupList,
+      mail,
+      passwordHistoryDays,
+      replacedFolders,
+    };
   });
 
   api.post('/backups', async (request) => {

@@ -57,7 +57,7 @@ async function openAdminPage(firefox: TestFirefox, box: TestBox): Promise<Page> 
     await shows(admin, 'dialog', /Give this link/);
     const link = await textOf(admin, 'dialog .secret');
     await press(admin, 'Close');
-    await shows(admin, '#users', /Invited · the link works until .*\d\d:\d\d0 KiB stored/);
+    await shows(admin, '#users', /Invited · the link works until .*\d:\d\d\s[AP]M0\skB stored/);
 
     const invitation = await firefox.browser.newPage();
     await invitation.goto(link);
@@ -68,7 +68,7 @@ async function openAdminPage(firefox: TestFirefox, box: TestBox): Promise<Page> 
     await syncs(firefox);
 
     await press(admin, 'Refresh');
-    await shows(admin, '#users', /Active · last used.*off · no recovery key[1-9]\d* KiB stored/);
+    await shows(admin, '#users', /Active · last used.*off · no recovery key[1-9]\d*\skB stored/);
     await press(admin, 'Back up now');
     await shows(admin, '#status', /written and verified/);
     expect(readdirSync(backups)).toContainEqual(expect.stringMatching(/^picl-idp-.*\.tar\.gz$/));
@@ -114,6 +114,6 @@ async function openAdminPage(firefox: TestFirefox, box: TestBox): Promise<Page> 
     await shows(admin, '#status', /: allowed$/);
     await syncs(firefox);
     await press(admin, 'Refresh');
-    await shows(admin, '#users', /May sync · last sync .*\d\d:\d\d[1-9]\d* KiB stored/);
+    await shows(admin, '#users', /May sync · last sync .*\d:\d\d\s[AP]M[1-9]\d*\skB stored/);
   });
 });

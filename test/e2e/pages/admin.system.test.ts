@@ -138,7 +138,7 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       const qrCode = encodeQR(link, 'data-url', { ecc: 'low', border: 4, scale: 4 });
       expect(await page.locator('#qr-code').getAttribute('src')).toBe(qrCode);
       await page.keyboard.press('Escape');
-      await rowSays(email, '0 KiB of 10 MiB');
+      await rowSays(email, '0 kB of 10.5 MB');
       await expectAccessible();
       await pressWithKeyboard(`Manage ${email}`);
       await expectAccessible();
@@ -318,16 +318,29 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
         '<b>by hand.tar.gz',
       ]);
       expect(await page.locator('#backup-files li > :first-child').allTextContents()).toEqual([
-        expect.stringMatching(/^\d+ \w+ \d{4}, \d\d:\d\d$/),
-        expect.stringMatching(/^\d+ \w+ \d{4}, \d\d:\d\d$/),
+        expect.stringMatching(/^\w+ \d+, \d{4}, \d+:\d\d\s[AP]M$/),
+        expect.stringMatching(/^\w+ \d+, \d{4}, \d+:\d\d\s[AP]M$/),
         'Unknown date',
       ]);
       expect(await page.locator('#backup-files p').allTextContents()).toEqual([
-        expect.stringMatching(/^Verified when written · .* KiB$/),
+        expect.stringMatching(/^Verified when written · .*\skB$/),
         expect.stringMatching(/^Changed or unreadable/),
         'Not checked: this server has no record of it',
       ]);
       expect(await page.locator('#backup-list :is(a, button)').count()).toBe(0);
+      await expectAccessible();
+    });
+
+    test('says that the password history is off, and lists what restores have left', async () => {
+      expect(await page.locator('#password-history').textContent()).toMatch(/^Off/);
+      expect(await page.locator('#replaced').isVisible()).toBe(false);
+      const folder = join(box.dataFolder, 'before-restore-1800000000000');
+      mkdirSync(join(folder, 'secrets'), { recursive: true });
+      for (const name of ['records.sqlite', 'secrets/key']) writeFileSync(join(folder, name), Buffer.alloc(20_000));
+      await button('Refresh').click();
+      await page.getByText('1 folder, 40 kB').waitFor();
+      await pressWithKeyboard('All folders');
+      expect(await page.locator('#replaced-folders code').allTextContents()).toEqual([folder]);
       await expectAccessible();
     });
 

@@ -1,12 +1,12 @@
 /** The sections for local accounts: inviting a user, and the actions on each. */
 
 import { element, field, onSubmit } from '../../../services/webhead/pages/browser/form.ts';
+import { formatTime } from '../../../services/webhead/pages/browser/formats.ts';
 import { describeResetEffect } from '../../users/reset-effect.ts';
 import { ACCOUNT_ACTIONS, type Account, type AccountAction } from '../api.ts';
 import { describeLookalikes } from '../lookalikes.ts';
 import { change } from './client.ts';
 import { showResult } from './dialog.ts';
-import { formatTime } from './elements.ts';
 import { setUpUserList, type UserRow } from './user-list.ts';
 
 const STATES: Readonly<Record<Account['state'], string>> = {

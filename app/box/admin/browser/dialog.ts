@@ -1,8 +1,9 @@
 /** The dialog for one user. It offers the actions, asks before a destructive one, and shows the result. */
 
 import { element, runAction, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+import { formatTime } from '../../../services/webhead/pages/browser/formats.ts';
 import { type ActionResult, NOTE_CHARACTERS_MAX } from '../api.ts';
-import { copy, create, createButton, createWarning, formatTime } from './elements.ts';
+import { copy, create, createButton, createWarning } from './elements.ts';
 
 export interface DialogAction {
   readonly label: string;

@@ -1,8 +1,6 @@
-/** Builds the page's elements and formats values. Strings always become text nodes, never markup. */
+/** Builds the page's elements. Strings always become text nodes, never markup. */
 
 import { UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
-
-const SIZE_UNITS = ['KiB', 'MiB', 'GiB', 'TiB'];
 
 export function create<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
@@ -39,18 +37,6 @@ export function createUsage(text: string, used: number, total: number): HTMLElem
     ariaHidden: 'true',
   });
   return create('span', 'usage', meter, create('span', '', text));
-}
-
-export function formatSize(bytes: number): string {
-  const unit = Math.min(SIZE_UNITS.length - 1, Math.max(0, Math.floor(Math.log2(bytes) / 10) - 1));
-  const value = bytes / 1024 ** (unit + 1);
-  const rounded = unit === 0 ? Math.ceil(value) : value;
-  return `${rounded.toLocaleString('en', { maximumFractionDigits: 1 })} ${SIZE_UNITS[unit]}`;
-}
-
-/** In the browser's time zone. */
-export function formatTime(ms: number): string {
-  return new Date(ms).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 }
 
 /** @returns the message for the status line */

@@ -1,10 +1,11 @@
-/** The status section: health checks, disk, capacity, backups and email. */
+/** The status section: health checks, disk, capacity, backups, the password history and email. */
 
 import { element, field, onSubmit, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
+import { formatSize, formatTime } from '../../../services/webhead/pages/browser/formats.ts';
 import type { BackupList, BackupNotice, BackupStatus, ListedBackup } from '../../backups/status.ts';
-import type { ActionResult, HealthCheck, MailStatus, Status, StorageNode } from '../api.ts';
+import type { ActionResult, HealthCheck, MailStatus, ReplacedFolder, Status, StorageNode } from '../api.ts';
 import { call } from './client.ts';
-import { create, createUsage, formatSize, formatTime } from './elements.ts';
+import { create, createUsage } from './elements.ts';
 
 const BACKUP_POLL_INTERVAL_MS = 1000;
 
@@ -16,7 +17,7 @@ const BACKUP_STATES: Readonly<Record<ListedBackup['state'], string>> = {
   unknown: 'Not checked: this server has no record of it',
 };
 
-/** A server with external accounts sends no email. */
+/** A server with external accounts sends no email, and keeps no password history. */
 const hasMailSection = document.getElementById('mail') !== null;
 
 export async function showStatus(): Promise<Status> {
@@ -31,8 +32,31 @@ export async function showStatus(): Promise<Status> {
   element('backup-files').replaceChildren(...(backupList === null ? [] : describeBackupList(backupList)));
   element('back-up').hidden = backups === null;
   element('dismiss').hidden = !backups?.notices.some(({ canDismiss }) => canDismiss);
-  if (hasMailSection) showMail(status.mail);
+  showReplacedFolders(status.replacedFolders ?? []);
+  if (hasMailSection) {
+    showPasswordHistory(status.passwordHistoryDays);
+    showMail(status.mail);
+  }
   return status;
+}
+
+function showPasswordHistory(days: number): void {
+  const off = ['Off. A server on SQLite can turn it on with ', create('code', '', '--password-history 30')];
+  const on = [`On. Deleted and changed passwords are kept for ${days} ${days === 1 ? 'day' : 'days'}`];
+  element('password-history').replaceChildren(...(days === 0 ? off : on));
+}
+
+function showReplacedFolders(folders: readonly ReplacedFolder[]): void {
+  const total = formatSize(folders.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0));
+  const count = `${folders.length} ${folders.length === 1 ? 'folder' : 'folders'}`;
+  element('replaced').hidden = folders.length === 0;
+  element('replaced-summary').textContent =
+    `${count}, ${total}, with the data that restores have replaced. Nothing expires there, so remove a folder once you no longer need it.`;
+  const rows = folders.map(({ path, madeAt, bytes }) => {
+    const size = create('p', 'hint', bytes === null ? 'Cannot be read' : formatSize(bytes));
+    return create('li', '', create('strong', '', formatTime(madeAt)), size, create('code', 'hint', path));
+  });
+  element('replaced-folders').replaceChildren(...rows);
 }
 
 function showMail(mail: MailStatus | null): void {

@@ -2,10 +2,11 @@
 
 import { parseAccountUser, uidOfUser } from '../../../domain/assignments/account-users.ts';
 import { element, field, onSubmit, runAction } from '../../../services/webhead/pages/browser/form.ts';
+import { formatTime } from '../../../services/webhead/pages/browser/formats.ts';
 import { type ActionResult, type RejectedUser, type SyncUser, USER_ACTIONS, type UserAction } from '../api.ts';
 import { call, change } from './client.ts';
 import { withName } from './dialog.ts';
-import { create, createButton, formatTime } from './elements.ts';
+import { create, createButton } from './elements.ts';
 import { setUpUserList, type UserRow } from './user-list.ts';
 
 const QUESTIONS: Partial<Record<UserAction, (name: string) => string>> = {

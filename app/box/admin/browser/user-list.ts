@@ -1,10 +1,11 @@
 /** The list of users, with its search and paging. */
 
 import { element, field, onPress, onSubmit } from '../../../services/webhead/pages/browser/form.ts';
+import { formatSize } from '../../../services/webhead/pages/browser/formats.ts';
 import type { UserPage } from '../api.ts';
 import { call } from './client.ts';
 import { type DialogUser, showActions } from './dialog.ts';
-import { create, createButton, createUsage, createWarning, formatSize } from './elements.ts';
+import { create, createButton, createUsage, createWarning } from './elements.ts';
 
 export interface UserRow extends DialogUser {
   /** Identifies the row even if its name changes. */

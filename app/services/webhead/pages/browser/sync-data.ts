@@ -2,15 +2,8 @@
 
 import type { SyncData } from '../../../../client/client.ts';
 import { element } from './form.ts';
+import { formatSize } from './formats.ts';
 import { message } from './messages.ts';
-
-const { lang } = document.documentElement;
-const UNITS = [
-  { unit: 'gigabyte', bytes: 1e9 },
-  { unit: 'megabyte', bytes: 1e6 },
-  { unit: 'kilobyte', bytes: 1e3 },
-] as const;
-const SMALLEST = UNITS[2];
 
 /** @param syncData undefined if the request failed */
 export function showSyncData(syncData: SyncData | undefined): void {
@@ -45,12 +38,4 @@ function sizesByDataType(
     ...labeled.sort((left, right) => right.bytes - left.bytes),
     ...(otherBytes > 0 ? [{ name: others, bytes: otherBytes }] : []),
   ];
-}
-
-/** Formats a size such as "1.3 MB", with a minimum of 1 kB. */
-function formatSize(bytes: number): string {
-  const { unit, bytes: size } = UNITS.find((candidate) => bytes >= candidate.bytes) ?? SMALLEST;
-  const format = new Intl.NumberFormat(lang, { style: 'unit', unit, maximumFractionDigits: size === 1e3 ? 0 : 1 });
-  // A non-breaking space keeps the number and unit together.
-  return format.format(Math.max(1, bytes / size)).replace(' ', '\u00a0');
 }
