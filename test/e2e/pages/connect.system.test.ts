@@ -107,6 +107,10 @@ const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents()
       await expectUsable(page, texts);
       expect(await page.locator('ol').count()).toBe(3);
       expect(await urlCodesOn(page)).toEqual([qrCodeOf(PUBLIC_URL), qrCodeOf(PUBLIC_URL)]);
+      await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+      await page.locator('#device-android [data-copy]').click();
+      await page.locator('#status').getByText('URL').waitFor();
+      expect(await page.evaluate(() => navigator.clipboard.readText())).toBe(PUBLIC_URL);
     });
 
     test("shows only the chosen device's steps, no QR code until asked, and unbroken names at 390 px", async () => {
@@ -188,6 +192,7 @@ pref("general.config.sandbox_enabled", true);
           `services.sync.tokenServerURI = ${url}/1.0/sync/1.5`,
         ]);
         expect(await page.locator('.url-code, #device-phone ol').count()).toBe(0);
+        expect(await page.locator('#device-phone code').textContent()).toBe(`${url}/1.0/sync/1.5`);
       }
     });
 

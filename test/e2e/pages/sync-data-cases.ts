@@ -74,7 +74,7 @@ export function syncDataCases(on: OpenedPages): void {
       await store('meta', 300);
       await signIn(email);
       const laptop = on.page.getByRole('listitem').filter({ hasText: 'My laptop' });
-      await laptop.filter({ hasText: /Last synced (now|\d minutes? ago)/ }).waitFor();
+      await laptop.filter({ hasText: /Last synced \(approximate\): (now|\d minutes? ago)/ }).waitFor();
       await on.shown().getByText('1.2 MB, which only your devices can read.').waitFor();
       await on.shown().getByText('History 1.2 MB, Bookmarks 34 kB, Other 1 kB').waitFor();
 

@@ -4,7 +4,7 @@ import { encodeQR } from 'qr';
 import { isLoopbackUrl } from '../../../platform/addresses.ts';
 import { escapeHtml } from '../../../platform/escape-html.ts';
 import { accountPreferences, type Preferences } from '../../../platform/firefox-preferences.ts';
-import { preferenceFilesHtml } from './connect-files.ts';
+import { code, preferenceFilesHtml } from './connect-files.ts';
 import type { PageLanguage } from './texts.ts';
 
 const DESKTOP_PREFERENCE = 'identity.fxaccounts.autoconfig.uri';
@@ -15,13 +15,15 @@ const ENABLED_PREFERENCE = 'identity.fxaccounts.enabled';
 const ENGLISH = {
   question: 'Which device do you want to connect?',
   intro: 'Firefox must know this server’s URL before you sign in:',
-  qrSummary: 'Copy the URL with the phone’s camera',
+  copy: 'Copy the URL',
+  qrSummary: 'Reading this on a computer? Show the URL as a QR code',
+  steps: 'Then, on the device:',
   qrCode: 'QR code of the URL',
   qrHint:
     '<strong>This code only holds the URL. It does not pair or sign in.</strong> Scan it with the camera app, not with Firefox, and copy the URL.',
   signOut: 'If Firefox is signed in to another account, sync once more and sign out. Keep the data on the device.',
-  loopback:
-    'Only this computer can reach that URL. For other devices, the operator must give the server a public https URL.',
+  loopback: (url: string) =>
+    `Only this computer can reach ${url}. For other devices, the operator must give the server a public https URL.`,
   desktop: 'Computer',
   desktopSteps: [
     `Open <code>about:config</code>, and set <code>${DESKTOP_PREFERENCE}</code> to the URL. In LibreWolf, also set <code>${ENABLED_PREFERENCE}</code> to <code>true</code>.`,
@@ -53,14 +55,16 @@ export type ConnectTexts = typeof ENGLISH;
 const BRAZILIAN_PORTUGUESE: ConnectTexts = {
   question: 'Qual dispositivo você quer conectar?',
   intro: 'O Firefox precisa conhecer a URL deste servidor antes de você entrar:',
-  qrSummary: 'Copiar a URL com a câmera do celular',
+  copy: 'Copiar a URL',
+  qrSummary: 'Está lendo em um computador? Mostrar a URL como código QR',
+  steps: 'Depois, no dispositivo:',
   qrCode: 'Código QR da URL',
   qrHint:
     '<strong>Este código contém apenas a URL. Ele não pareia nem faz entrar.</strong> Leia-o com o aplicativo da câmera, não com o Firefox, e copie a URL.',
   signOut:
     'Se o Firefox estiver conectado a outra conta, sincronize mais uma vez e saia. Mantenha os dados no dispositivo.',
-  loopback:
-    'Só este computador alcança essa URL. Para outros dispositivos, o operador precisa dar ao servidor uma URL https pública.',
+  loopback: (url) =>
+    `Só este computador alcança ${url}. Para outros dispositivos, o operador precisa dar ao servidor uma URL https pública.`,
   desktop: 'Computador',
   desktopSteps: [
     `Abra <code>about:config</code> e defina <code>${DESKTOP_PREFERENCE}</code> como a URL. No LibreWolf, defina também <code>${ENABLED_PREFERENCE}</code> como <code>true</code>.`,
@@ -107,7 +111,7 @@ export function connectInstructions(
 ${stepList(desktopSteps)}
 ${preferenceFilesHtml(language, preferences)}`;
   const phones = isLoopbackUrl(url)
-    ? deviceHtml('phone', texts.phone, `<p>${texts.loopback}</p>${texts.pairingOffer}`)
+    ? deviceHtml('phone', texts.phone, `<p>${texts.loopback(code(url))}</p>${texts.pairingOffer}`)
     : phonesHtml(texts, url);
   return `<h2>${texts.question}</h2>
 <div class="devices">${deviceHtml('computer', texts.desktop, desktop)}\n${phones}</div>`;
@@ -117,7 +121,7 @@ ${preferenceFilesHtml(language, preferences)}`;
 export function phoneSetupHtml(language: PageLanguage, url: string): string {
   const texts = connectTexts(language);
   const steps = { androidSteps: texts.androidSteps.slice(0, -1), iosSteps: texts.iosSteps.slice(0, -1) };
-  return `${isLoopbackUrl(url) ? `<p class="hint">${texts.loopback}</p>` : ''}
+  return `${isLoopbackUrl(url) ? `<p class="hint">${texts.loopback(code(url))}</p>` : ''}
 <div class="devices">${phonesHtml({ ...texts, ...steps }, url)}</div>`;
 }
 
@@ -132,7 +136,8 @@ function connectTexts(language: PageLanguage): ConnectTexts {
 }
 
 function phonesHtml(texts: ConnectTexts, url: string): string {
-  const start = `${urlHtml(texts, url)}\n${isLoopbackUrl(url) ? '' : urlCodeHtml(texts, url)}`;
+  const start = `${urlHtml(texts, url)}\n${isLoopbackUrl(url) ? '' : urlCodeHtml(texts, url)}
+<p><strong>${texts.steps}</strong></p>`;
   return `${deviceHtml('android', texts.android, start + stepList(texts.androidSteps) + texts.pairingOffer)}
 ${deviceHtml('ios', texts.ios, start + stepList(texts.iosSteps) + texts.pairingOffer)}`;
 }
@@ -141,10 +146,12 @@ function deviceHtml(device: string, title: string, content: string): string {
   return `<details id="device-${device}"><summary>${title}</summary>\n${content}</details>`;
 }
 
+/** The page's script shows the button. */
 function urlHtml(texts: ConnectTexts, url: string, id?: string): string {
   return `<p class="warning">${texts.signOut}</p>
 <p>${texts.intro}</p>
-<p${id === undefined ? '' : ` id="${id}"`} class="secret url" translate="no">${escapeHtml(url)}</p>`;
+<p${id === undefined ? '' : ` id="${id}"`} class="secret url" translate="no">${escapeHtml(url)}</p>
+<p><button type="button" class="second" data-copy="${escapeHtml(url)}" hidden>${texts.copy}</button></p>`;
 }
 
 /** Users take any QR code for the one that pairs, so this one appears only on request, below what it is for. */

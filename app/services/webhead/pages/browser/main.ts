@@ -5,6 +5,7 @@
 import type { AccountsClient } from '../../../../client/client.ts';
 import { isRedirectUrl } from '../../../../domain/accounts/redirect-url.ts';
 import { runAccountPage } from './account.ts';
+import { showCopyButtons } from './copy-buttons.ts';
 import { runForgotPage } from './forgot.ts';
 import { element, onSubmit, UserFacingError } from './form.ts';
 import { readLink } from './link.ts';
@@ -39,6 +40,7 @@ function finish(form: string): void {
 
 const PAGE_HANDLERS: Readonly<Record<string, (client: AccountsClient) => void>> = {
   account: (client) => runAccountPage(client, query),
+  connect: showCopyButtons,
   forgot: (client) => runForgotPage(client, query),
   reset: (client) => runResetPage(client, { query, linkParameter, finish }),
   verify: (client) => runVerifyPage(client, { linkParameter, finish }),
