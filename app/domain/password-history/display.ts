@@ -1,13 +1,14 @@
 /** Prepares listed versions for display: search, grouping, and safe text. */
 
-import type { ListedVersion } from './restore.ts';
+import type { ListedVersion } from './listing.ts';
+import { toUnicode } from './punycode.ts';
 
 /** Longer than any host name or email address in use, and short enough for a phone's screen. */
 const CHARACTERS_MAX = 120;
 /** Control characters, and those that reorder or break the text around them. */
 const CONTROLS = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu;
 
-/** The versions that one upload or wipe has deleted, or those that it has changed. */
+/** The versions that one upload or wipe has replaced, and that are of one kind. */
 export interface VersionGroup extends Pick<ListedVersion, 'kind' | 'replacedAt'> {
   readonly versions: readonly ListedVersion[];
 }
@@ -22,18 +23,20 @@ export function groupVersions(versions: readonly ListedVersion[]): readonly Vers
     groups.set(kind + replacedAt, group);
   }
   const { compare } = new Intl.Collator('en', { numeric: true });
-  const sortKey = ({ login }: ListedVersion) => `${login.hostname.replace(/^\w+:\/\/(www\.)?/, '')} ${login.username}`;
+  const sortKey = ({ login }: ListedVersion) =>
+    `${toUnicode(login.hostname).replace(/^\w+:\/\/(www\.)?/, '')} ${login.username}`;
   for (const group of groups.values()) group.versions.sort((left, right) => compare(sortKey(left), sortKey(right)));
   return [...groups.values()];
 }
 
-/** Keeps the versions whose site, username or realm has every word of the query, ignoring case and accents. */
+/** Keeps the versions whose site, form target, username or realm has every word of the query, ignoring case and accents. */
 export function searchGroups(groups: readonly VersionGroup[], query: string): readonly VersionGroup[] {
   const words = query.split(/\s+/).filter((word) => word !== '');
   if (words.length === 0) return groups;
   const spellings = words.map(spellingsOf);
   const matches = ({ login }: ListedVersion) => {
-    const text = fold([login.hostname, login.username, login.httpRealm].join(' '));
+    const origins = `${login.hostname} ${login.formSubmitURL ?? ''}`;
+    const text = fold([origins, toUnicode(origins), login.username, login.httpRealm].join(' '));
     return spellings.every((word) => word.some((spelling) => text.includes(spelling)));
   };
   return groups
@@ -41,11 +44,10 @@ export function searchGroups(groups: readonly VersionGroup[], query: string): re
     .filter(({ versions }) => versions.length > 0);
 }
 
-/** Firefox stores only a site's origin, with its host in Punycode. A user may type it in Unicode, or paste a URL. */
+/** Firefox stores only a site's origin, but a user may paste a whole URL. */
 function spellingsOf(word: string): readonly string[] {
-  const url = /^[\p{L}\p{N}.-]+$/u.test(word) ? `https://${word}` : word;
   try {
-    return [fold(word), new URL(url).host].filter((text) => text !== '');
+    return [fold(word), new URL(word).host].filter((text) => text !== '');
   } catch {
     return [fold(word)];
   }

@@ -70,12 +70,45 @@ export class DuplicateIndex {
     this.#logins.set(key, logins);
   }
 
-  /** An empty form target matches any other. Firefox stores it for a login that the user has typed in or imported. */
-  duplicatesOf(login: Login): readonly Login[] {
-    const matches = ({ formSubmitURL }: Login) =>
-      !formSubmitURL || !login.formSubmitURL || formSubmitURL === login.formSubmitURL;
-    return (this.#logins.get(indexKey(login)) ?? []).filter((other) => other.id !== login.id && matches(other));
+  /** Includes the login itself, if it was added. */
+  matchesOf(login: Login): readonly Login[] {
+    return (this.#logins.get(indexKey(login)) ?? []).filter((other) => hasMatchingTarget(login, other));
   }
+
+  duplicatesOf(login: Login): readonly Login[] {
+    return this.matchesOf(login).filter(({ id }) => id !== login.id);
+  }
+}
+
+/** Whether Firefox would merge the two, if their ids differed. */
+export function areDuplicates(left: Login, right: Login): boolean {
+  return indexKey(left) === indexKey(right) && hasMatchingTarget(left, right);
+}
+
+/**
+ * - `live`: the login's password is saved already, under this or another id.
+ * - `unreadable`: the live record with its id cannot be read.
+ * - `duplicate`: a live login with another id has its site and username, but another password.
+ * @returns undefined if the login can be uploaded as it is
+ */
+export function compareWithLive(
+  login: Login,
+  live: LiveRecords,
+  index: DuplicateIndex,
+): 'live' | 'unreadable' | 'duplicate' | undefined {
+  const record = live.get(login.id);
+  // Reverting only the password adds no duplicate, even if the login has one already.
+  if (typeof record === 'object' && contentOf({ ...record, password: login.password }) === contentOf(login))
+    return record.password === login.password ? 'live' : undefined;
+  const duplicates = index.duplicatesOf(login);
+  if (duplicates.some(({ password }) => password === login.password)) return 'live';
+  if (record === 'unreadable') return 'unreadable';
+  return duplicates.length > 0 ? 'duplicate' : undefined;
+}
+
+/** An empty form target matches any other. Firefox stores it for a login that the user has typed in or imported. */
+function hasMatchingTarget(left: Login, right: Login): boolean {
+  return !left.formSubmitURL || !right.formSubmitURL || left.formSubmitURL === right.formSubmitURL;
 }
 
 function indexKey({ hostname, httpRealm, username }: Login): string {

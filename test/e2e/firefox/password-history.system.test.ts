@@ -91,4 +91,27 @@ async function syncInTurn(...devices: readonly TestFirefox[]): Promise<void> {
     expect(await device.run(readLogins)).toEqual(before);
     expect(device.refused).toEqual([]);
   }
+
+  // The user types two deleted logins again, wrongly, and deletes one guess on a single device.
+  const [retyped = '', deletedAgain = ''] = DELETED;
+  for (const origin of [retyped, deletedAgain]) await dataOf(first).deleteLogin(origin);
+  await syncInTurn(first, second, offline);
+  for (const origin of [retyped, deletedAgain])
+    await dataOf(first).saveLogin({ origin, username: 'ana', password: 'guess' });
+  await syncInTurn(first, second, offline);
+  await dataOf(first).deleteLogin(deletedAgain);
+  await syncs(first);
+  await page.locator('#history-refresh').click();
+  await page.waitForSelector('h3[id^=savedAgain]');
+  for (const kind of ['savedAgain', 'deleted']) {
+    await page.waitForSelector('#history-refresh:enabled', { visible: true });
+    const oldest = (await page.$$(`h3[id^=${kind}] + button`)).at(-1);
+    await oldest?.click();
+    await page.waitForFunction((button) => !button?.isConnected, {}, oldest);
+  }
+
+  await syncInTurn(second, offline, first, second, offline);
+  const withoutIds = (logins: readonly string[]) => logins.map((login) => login.replace(/ \S+$/, ''));
+  for (const device of [first, second, offline])
+    expect(withoutIds(await device.run(readLogins))).toEqual(withoutIds(before));
 });

@@ -26,7 +26,8 @@ const manyLogins = (count: number) =>
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 const idle = (page: Page) => page.locator('#history-refresh:enabled').waitFor();
-const rows = (page: Page) => page.locator('#history-groups li').allTextContents();
+const fullRows = (page: Page) => page.locator('#history-groups li').allTextContents();
+const rows = async (page: Page) => (await fullRows(page)).map((text) => text.replace(/Was in use since .*?[AP]M /, ''));
 const headings = async (page: Page) =>
   (await page.locator('h3').allInnerTexts()).map((text) => text.split('\n')[0]?.trim());
 const focused = (page: Page) => page.evaluate(() => document.activeElement?.id);
@@ -99,6 +100,7 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     await page.goto(`${box.accountsUrl}/pages/`);
     await submit('sign-in');
     await page.getByText('keeps your deleted and changed saved passwords for 30 days').waitFor();
+    expect(await page.locator('#deletion').textContent()).toContain('also erases your password history');
     const { backupCodes } = await enroll(device.client, device.sessionToken);
     await page.getByRole('link', { name: 'Restore a saved password' }).click();
     await page.locator('#history-sign-in').getByText('First sync every device.').waitFor();
@@ -130,8 +132,42 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     const [reverted] = await device.logins();
     expect(reverted).toEqual(login('bank', { timePasswordChanged: expect.any(Number) }));
     expect(reverted?.['timePasswordChanged']).toBeGreaterThan(startedAt);
-    await press(page, 'Restore');
+    expect(await headings(page)).toEqual(['1 login replaced by a restore']);
+
+    // The label outlasts the page, and a device's next upload of the restored login.
+    await device.upload([{ ...login('bank'), ...reverted, timesUsed: 2 }]);
+    await open();
+    expect(await press(page, 'Undo the restore')).toMatch('The restore of 1 login is undone.');
     expect(await device.logins()).toMatchObject([{ password: 'overwritten' }, { id: 'same' }]);
+    expect(await headings(page)).toEqual(['1 login changed']);
+  });
+
+  test('puts an old password into a login that was saved again, but not with the rest of its deletion', async () => {
+    const { device, page, open } = await newUser([login('bank'), login('mail')]);
+    const guess = { ...login('bank', { password: 'guess' }), id: 'guess' };
+    await device.upload([guess]);
+    await open();
+    expect(await press(page, 'Restore')).toMatch('1 login is restored.');
+    expect(await device.logins()).toEqual([guess, login('mail')]);
+    expect(await press(page, 'Use the old password')).toMatch('1 login is restored.');
+    expect(await device.logins()).toMatchObject([{ id: 'guess', password: 'secret-bank' }, { id: 'mail' }]);
+    expect(await headings(page)).toEqual(['1 login replaced by a restore']);
+  });
+
+  test("tells similar logins apart, warns of a renamed one, and starts on a phone's first screen", async () => {
+    const shop = { hostname: 'https://xn--bcher-kva.example', formSubmitURL: 'https://sso.example' };
+    const { device, page, open } = await newUser([login('books', shop)]);
+    const guess = login('guess', { ...shop, password: 'guess' });
+    await device.upload([guess]);
+    await device.upload([{ ...guess, username: 'other' }]);
+    await page.setViewportSize({ width: 390, height: 664 });
+    await open();
+    await page.getByRole('searchbox').fill('büch');
+    expect((await fullRows(page)).at(-1)).toMatch(
+      /^https:..bücher.example ana https:..xn--bcher-kva.example Form sent to https:..sso.example Was in use since Nov 1\d, 2023.* was renamed/,
+    );
+    await page.evaluate(() => scrollTo(0, 0));
+    expect((await page.locator('.site').first().boundingBox())?.y).toBeLessThan(500);
   });
 
   test('searches and restores 2,000 versions, with progress, and only those of the chosen deletion', async () => {
@@ -203,7 +239,7 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     expect(await press(page, 'Restore all 3')).toMatch(/^1 login is restored.* 2 logins were not restored/);
     expect(sizes).toEqual([3, 1]);
     expect(await device.logins()).toEqual([edited, login('plain'), retyped]);
-    expect(await page.getByRole('checkbox', { name: /retyped.*another saved login/ }).isDisabled()).toBe(true);
+    expect(await headings(page)).toContain('1 login that was saved again');
   });
 
   test('gives up while a device keeps uploading', async () => {

@@ -17,7 +17,7 @@ import {
 import { NO_MAIL_TEXTS } from './no-mail-texts.ts';
 import { computerSections, phoneSections } from './pairing-html.ts';
 import { pairingTexts } from './pairing-texts.ts';
-import { passwordHistoryLink, passwordHistorySections } from './password-history-html.ts';
+import { passwordHistoryErasure, passwordHistoryLink, passwordHistorySections } from './password-history-html.ts';
 import { passwordHistoryTexts } from './password-history-texts.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
 
@@ -216,6 +216,7 @@ ${passwordHistoryLink(options)}
 <p id="kinds" class="hint" ${dataTypeLabels(texts)}></p>
 <details id="deletion" hidden><summary>${texts.deleteStored}</summary>
 <p>${texts.deleteStoredWarning}</p>
+${passwordHistoryErasure(options)}
 <p>${texts.deleteStoredAdvice}</p>
 <form id="delete-stored">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}

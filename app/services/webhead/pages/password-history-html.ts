@@ -1,6 +1,6 @@
 /** Renders the password history page, whose script shows one section at a time, and its entry on the account page. */
 
-import { codeField, emailField, passwordField, secondaryButton } from './fields.ts';
+import { codeField, emailField, passwordField } from './fields.ts';
 import { passwordHistoryTexts } from './password-history-texts.ts';
 import type { PageLanguage, PageTexts } from './texts.ts';
 
@@ -19,13 +19,19 @@ export function passwordHistoryLink({ language, base, passwordHistoryDays }: His
   if (passwordHistoryDays === 0) return '';
   const history = passwordHistoryTexts(language);
   return `<h2>${history.title}</h2>
-<p>${history.retention(passwordHistoryDays)} ${history.erasedWithData}</p>
+<p>${history.retention(passwordHistoryDays)}</p>
 <p><a href="${base}${PASSWORD_HISTORY_PAGE_PATH}">${history.open}</a></p>`;
+}
+
+/** For the confirmation of "Delete synced data". */
+export function passwordHistoryErasure({ language, passwordHistoryDays }: HistoryPageOptions): string {
+  return passwordHistoryDays === 0 ? '' : `<p class="warning">${passwordHistoryTexts(language).erasedWithData}</p>`;
 }
 
 export function passwordHistorySections(texts: PageTexts, options: HistoryPageOptions): string {
   const history = passwordHistoryTexts(options.language);
   const syncFirst = `<p class="warning"><strong>${history.syncFirst}</strong> ${history.syncFirstReason}</p>`;
+  const linkButton = (id: string, label: string) => `<button type="button" id="${id}" class="link">${label}</button>`;
   const confirmation = (id: string, label: string) =>
     `<p class="buttons"><button type="button" id="${id}" class="danger">${label}</button></p>`;
   return `<section id="history-sign-in" hidden>
@@ -46,9 +52,7 @@ ${passwordField(texts)}
 <section id="history" hidden>
 <h1 tabindex="-1">${history.title}</h1>
 ${syncFirst}
-<p id="history-reach" class="hint" hidden></p>
-<p id="history-ends" class="hint"></p>
-<p class="buttons">${secondaryButton('history-refresh', history.refresh)}${secondaryButton('history-sign-out', texts.signOut)}</p>
+<p class="buttons">${linkButton('history-refresh', history.refresh)}${linkButton('history-sign-out', texts.signOut)}</p>
 <div id="history-progress" hidden><span id="history-step" aria-live="polite"></span>
 <progress id="history-bar" aria-labelledby="history-step"></progress></div>
 <div id="history-controls">
@@ -62,6 +66,8 @@ ${syncFirst}
 <div id="history-groups"></div>
 <p id="history-selection" hidden><button type="button" id="restore-selected"></button></p>
 </div>
+<p id="history-reach" class="hint" hidden></p>
+<p id="history-ends" class="hint"></p>
 <div id="history-on" hidden>
 <h2>${history.settings}</h2>
 <details><summary>${history.erase}</summary>

@@ -5,9 +5,9 @@ import type { PageLanguage } from './texts.ts';
 const ENGLISH = {
   title: 'Password history',
   retention: (days: number) =>
-    `This server keeps your deleted and changed saved passwords for ${days} ${days === 1 ? 'day' : 'days'}, still encrypted, unless you turn that off.`,
-  erasedWithData: 'Deleting your synced data also erases this history.',
-  open: 'Restore a saved password, or erase the history',
+    `While your history is on, this server keeps your deleted and changed saved passwords for ${days} ${days === 1 ? 'day' : 'days'}, still encrypted. If you have turned it off, it keeps none.`,
+  erasedWithData: 'This also erases your password history, so deleted and changed passwords cannot be restored.',
+  open: 'Restore a saved password, or turn the history on or off',
   signInIntro: 'To open your history, sign in again. This adds no device, and lasts only a few minutes.',
   syncFirst: 'First sync every device.',
   syncFirstReason: 'A restore can overwrite a change that a device has not uploaded yet, and that change is then lost.',
@@ -32,9 +32,10 @@ const ENGLISH = {
 const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
   title: 'Histórico de senhas',
   retention: (days) =>
-    `Este servidor guarda por ${days} ${days === 1 ? 'dia' : 'dias'} as senhas salvas que você excluiu ou alterou, ainda criptografadas, a menos que você desative isso.`,
-  erasedWithData: 'Excluir os dados sincronizados também apaga este histórico.',
-  open: 'Restaurar uma senha salva ou apagar o histórico',
+    `Enquanto seu histórico está ativado, este servidor guarda por ${days} ${days === 1 ? 'dia' : 'dias'} as senhas salvas que você excluiu ou alterou, ainda criptografadas. Se você o desativou, não guarda nenhuma.`,
+  erasedWithData:
+    'Isto também apaga seu histórico de senhas, e as senhas excluídas ou alteradas não poderão ser restauradas.',
+  open: 'Restaurar uma senha salva ou ativar ou desativar o histórico',
   signInIntro: 'Para abrir seu histórico, entre de novo. Isso não adiciona um dispositivo e dura só alguns minutos.',
   syncFirst: 'Primeiro sincronize todos os dispositivos.',
   syncFirstReason:

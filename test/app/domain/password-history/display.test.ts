@@ -1,15 +1,19 @@
 /** Tests searching, grouping and the displayed text of a password history. */
 
+import { domainToASCII, domainToUnicode } from 'node:url';
 import { expect, test } from '@jest/globals';
+import fc from 'fast-check';
 import { displayText, groupVersions, searchGroups } from '../../../../app/domain/password-history/display.ts';
-import { listVersions } from '../../../../app/domain/password-history/restore.ts';
+import { listVersions } from '../../../../app/domain/password-history/listing.ts';
+import { toUnicode } from '../../../../app/domain/password-history/punycode.ts';
+import { SEED } from '../../../support/seed.ts';
 
 const LOGINS = [
   { id: 'bank', hostname: 'https://www.bank.example', username: 'José', replacedAt: 2 },
   { id: 'city', hostname: 'https://xn--mnchen-3ya.example', username: 'ana@bank.example', replacedAt: 2 },
   { id: 'shop', hostname: 'https://shop.example', username: null, replacedAt: 2 },
   { id: 'auth', hostname: 'http://auth.example', httpRealm: 'Staff only', replacedAt: 2 },
-  { id: 'mail', hostname: 'https://mail.example', username: 'ana', replacedAt: 1 },
+  { id: 'mail', hostname: 'https://mail.example', formSubmitURL: 'https://sso.test', username: 'ana', replacedAt: 1 },
 ].map((login) => ({ ...login, password: 'secret' }));
 const GROUPS = groupVersions(
   listVersions(
@@ -27,6 +31,11 @@ test.each([
   ['ana example', [['city'], ['mail']]],
   ['ana@bank.example', [['city']]],
   ['München', [['city']]],
+  ['münch', [['city']]],
+  ['unchen.ex', [['city']]],
+  ['xn--mnchen', [['city']]],
+  ['https://münchen.example/rathaus', [['city']]],
+  ['sso', [['mail']]],
   ['https://shop.example/login?next=1', [['shop']]],
   ['staff', [['auth']]],
   ['secret', []],
@@ -39,3 +48,19 @@ test('control characters are spelled out, and right-to-left letters stay', () =>
 
 test('a long text keeps both ends, and no character is split', () =>
   expect(displayText(`${'🔑'.repeat(100_000)}.example`)).toBe(`${'🔑'.repeat(60)}…${'🔑'.repeat(52)}.example`));
+
+test.each([
+  ['https://xn--bcher-kva.example:8443', 'https://bücher.example:8443'],
+  ['https://www.xn--e1afmkfd.xn--p1ai', 'https://www.пример.рф'],
+  ['https://axn--bcher-kva.example', 'https://axn--bcher-kva.example'],
+  ['https://xn--bcher-kv.xn--a-.xn--99999999999a', 'https://xn--bcher-kv.xn--a-.xn--99999999999a'],
+])('the site %s is shown as %s', (origin, shown) => expect(toUnicode(origin)).toBe(shown));
+
+test('generated international names are decoded as Node decodes them', () => {
+  const anyLabel = fc.string({ unit: fc.constantFrom(...'ab1-üçжя日本語𠮷'), minLength: 1, maxLength: 10 });
+  const property = fc.property(anyLabel, (label) => {
+    const host = domainToASCII(`${label}.example`);
+    expect(toUnicode(host)).toBe(domainToUnicode(host));
+  });
+  fc.assert(property, { seed: SEED, numRuns: 500 });
+});

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { type DecryptedVersion, listVersions } from '../../../../app/domain/password-history/listing.ts';
 import {
   type LiveRecords,
   type Login,
@@ -9,12 +10,7 @@ import {
   parsePasswordRecord,
   syncsPasswords,
 } from '../../../../app/domain/password-history/logins.ts';
-import {
-  type DecryptedVersion,
-  firstUpload,
-  listVersions,
-  planRestore,
-} from '../../../../app/domain/password-history/restore.ts';
+import { firstUpload, planRestore } from '../../../../app/domain/password-history/restore.ts';
 import { SEED } from '../../../support/seed.ts';
 
 const NOW = 5000;
@@ -49,15 +45,71 @@ describe('the list', () => {
   });
 
   test.each([
-    [{}, 'duplicate'],
-    [{ formSubmitURL: '' }, 'duplicate'],
-    [{ formSubmitURL: 'https://login.example.org' }, undefined],
-    [{ formSubmitURL: null, httpRealm: 'staff' }, undefined],
-    [{ hostname: 'http://example.org' }, undefined],
-    [{ username: 'A' }, undefined],
-  ])('compares a deleted login with one that was saved again with %j: %s', (fields, obstacle) => {
+    [{}, 'savedAgain'],
+    [{ formSubmitURL: '' }, 'savedAgain'],
+    [{ formSubmitURL: 'https://login.example.org' }, 'deleted'],
+    [{ formSubmitURL: null, httpRealm: 'staff' }, 'deleted'],
+    [{ hostname: 'http://example.org' }, 'deleted'],
+    [{ username: 'A' }, 'deleted'],
+  ])('compares a deleted login with one that was saved again with %j: %s', (fields, kind) => {
     const live = liveOf(login('retyped', { username: 'a', password: 'new', ...fields }));
-    expect(listVersions(versionsOf(login('a')), live)).toMatchObject([{ obstacle }]);
+    expect(listVersions(versionsOf(login('a')), live)).toMatchObject([{ kind }]);
+  });
+
+  test('labels what a restore has replaced, and restoring that is an undo', () => {
+    const live = liveOf(login('a'), login('b', { password: 'new' }));
+    const versions = versionsOf(login('a', { password: 'wrong' }), login('a'), login('b'));
+    const labeled = versions.map((version, index) => ({ ...version, isReplacedByRestore: index === 0 }));
+    const listed = listVersions(labeled, live);
+    expect(listed.map(({ kind }) => kind)).toEqual(['replacedByRestore', 'changed']);
+    expect([...planRestore(listed, live, NOW).undoIds]).toEqual(['a']);
+  });
+
+  test.each([
+    [100, 100],
+    [101, undefined],
+    [0, undefined],
+    ['50', undefined],
+  ])('says of a password that was set at %j and replaced at 100 that it was used since %j', (time, usedSince) => {
+    const versions = versionsOf(login('a', { timePasswordChanged: time }));
+    expect(listVersions(versions, liveOf())).toMatchObject([{ usedSince }]);
+  });
+});
+
+describe('a deleted login that was typed again', () => {
+  const guess = login('guess', { username: 'a', password: 'guess', formSubmitURL: '', timePasswordChanged: 9000 });
+  const renamed = { ...guess, username: 'other' };
+  const restoreOldest = (versions: readonly DecryptedVersion[], live: LiveRecords) =>
+    planRestore(listVersions(versions, live).slice(-1), live, NOW).uploads;
+
+  test('gives only its password to the login that exists', () =>
+    expect(restoreOldest(versionsOf(login('a')), liveOf(guess))).toEqual([
+      { ...guess, password: 'old', timePasswordChanged: 9001 },
+    ]));
+
+  test('goes into the login with its own form target, if several match', () => {
+    const live = liveOf(guess, { ...guess, id: 'closer', formSubmitURL: SITE });
+    expect(restoreOldest(versionsOf(login('a')), live)).toMatchObject([{ id: 'closer' }]);
+  });
+
+  test('takes the id of a guess that was deleted too, which a device may still hold', () =>
+    expect(restoreOldest(versionsOf(guess, login('a')), new Map([['guess', 'tombstone']]))).toEqual([
+      login('a', { id: 'guess', timePasswordChanged: 9001 }),
+    ]));
+
+  test('keeps its id if both were deleted at once', () => {
+    const versions = versionsOf(guess, login('a')).map((version) => ({ ...version, replacedAt: 100 }));
+    expect(restoreOldest(versions, liveOf())).toEqual([login('a')]);
+  });
+
+  test.each([
+    ['renamed', [guess], liveOf(renamed)],
+    ['renamed and deleted', [renamed, guess], liveOf()],
+  ])('has a warning, and leaves the guess alone, if that was %s', (_name, later, live) => {
+    const versions = versionsOf(...later, login('a'));
+    const warned = listVersions(versions, live).filter(({ hasRenamedSuccessor }) => hasRenamedSuccessor);
+    expect(warned).toMatchObject([{ login: { id: 'a' } }]);
+    expect(restoreOldest(versions, live)).toEqual([login('a')]);
   });
 });
 
@@ -104,7 +156,7 @@ describe('a restore', () => {
     ['damaged', 'unreadable'],
   ])('skips a login that was %s after the listing', (_name, record) => {
     const listed = listVersions(versionsOf(login('a')), liveOf(login('a', { password: 'new' })));
-    expect(planRestore(listed, new Map([['a', record]]), NOW)).toEqual({ uploads: [], skipped: listed });
+    expect(planRestore(listed, new Map([['a', record]]), NOW)).toMatchObject({ uploads: [], skipped: listed });
   });
 });
 

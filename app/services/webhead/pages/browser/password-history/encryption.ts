@@ -62,7 +62,20 @@ export async function decryptRecord(payload: string, bundles: readonly KeyBundle
   return undefined;
 }
 
-export async function encryptRecord(cleartext: object, { encryptionKey, hmacKey }: KeyBundle): Promise<string> {
+/** Whether the payload has the mark of {@link encryptRecord}. It is not signed, so it may only choose a label. */
+export function isMarkedAsRestored(payload: string): boolean {
+  return payload.endsWith(',"restored":true}');
+}
+
+/**
+ * @param restored marks the payload, outside its ciphertext. Firefox ignores the field, and drops it with its next
+ * upload, whereas it would keep a field of the cleartext.
+ */
+export async function encryptRecord(
+  cleartext: object,
+  { encryptionKey, hmacKey }: KeyBundle,
+  restored: boolean,
+): Promise<string> {
   const iv = crypto.getRandomValues(new Uint8Array(IV_BYTES));
   const encrypted = await crypto.subtle.encrypt(
     { name: 'AES-CBC', iv },
@@ -71,5 +84,5 @@ export async function encryptRecord(cleartext: object, { encryptionKey, hmacKey 
   );
   const ciphertext = toBase64(new Uint8Array(encrypted));
   const hmac = bytesToHex(new Uint8Array(await crypto.subtle.sign('HMAC', hmacKey, utf8(ciphertext))));
-  return JSON.stringify({ ciphertext, IV: toBase64(iv), hmac });
+  return JSON.stringify({ ciphertext, IV: toBase64(iv), hmac, ...(restored && { restored }) });
 }

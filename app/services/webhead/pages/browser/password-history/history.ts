@@ -1,6 +1,7 @@
 /** Downloads and decrypts a user's password history, and uploads restored logins. Uses no DOM. */
 
 import { PASSWORD_HISTORY_PATH, type PasswordHistoryPage } from '../../../../../domain/password-history/api.ts';
+import { type ListedVersion, listVersions } from '../../../../../domain/password-history/listing.ts';
 import {
   asLogin,
   type LiveRecords,
@@ -11,12 +12,11 @@ import {
 import {
   type EncryptedRecord,
   firstUpload,
-  type ListedVersion,
-  listVersions,
   planRestore,
+  type RestorePlan,
   type UploadLimits,
 } from '../../../../../domain/password-history/restore.ts';
-import { decryptRecord, encryptRecord, type KeyBundle, readPasswordKeys } from './encryption.ts';
+import { decryptRecord, encryptRecord, isMarkedAsRestored, type KeyBundle, readPasswordKeys } from './encryption.ts';
 import { type CallStorage, hasStatus } from './storage.ts';
 
 /** Records that are decrypted between two reports of progress. */
@@ -59,7 +59,17 @@ interface LiveState {
   /** The key that devices use for passwords. Undefined if they do not sync any. */
   readonly uploadKey: KeyBundle | undefined;
   readonly records: LiveRecords;
+  /** The {@link writeKey} of each downloaded record that a restore has uploaded. */
+  readonly restores: readonly string[];
 }
+
+interface StoredRecord extends EncryptedRecord {
+  /** A Sync timestamp, in seconds. */
+  readonly modified: number;
+}
+
+/** Identifies one write of one record. */
+const writeKey = (id: string, ms: number) => `${Math.round(ms)} ${id}`;
 
 /** @returns the first page, with the versions of all pages */
 export async function downloadHistory(call: CallStorage): Promise<PasswordHistoryPage> {
@@ -82,7 +92,13 @@ export async function listHistory(
 ): Promise<Listing> {
   const live = await readLive(storage);
   const oldKeys = await Promise.all(history.keys.map((payload) => readPasswordKeys(payload, storage.syncKey)));
-  const versions = await decryptAll(history.versions, [...live.keys, ...oldKeys.flat()], onProgress);
+  const restoredVersions = history.versions.filter(({ payload }) => isMarkedAsRestored(payload));
+  const restores = new Set([...live.restores, ...restoredVersions.map(({ id, modified }) => writeKey(id, modified))]);
+  const labeled = history.versions.map((version) => ({
+    ...version,
+    isReplacedByRestore: restores.has(writeKey(version.id, version.replacedAt)),
+  }));
+  const versions = await decryptAll(labeled, [...live.keys, ...oldKeys.flat()], onProgress);
   return {
     versions: listVersions(versions, live.records),
     unreadableCount: versions.filter(({ record }) => record === 'unreadable').length,
@@ -102,7 +118,8 @@ export async function restoreVersions(
   let refusedCount = 0;
   let failures = 0;
   for (let live = await readLive(storage); ; live = await readLive(storage, live)) {
-    const { uploads, skipped } = planRestore(remaining, live.records, live.now);
+    const plan = planRestore(remaining, live.records, live.now);
+    const { uploads, skipped } = plan;
     const skippedCount = skipped.length + refusedCount;
     const counts = { restoredCount: total - uploads.length - skippedCount, skippedCount };
     if (live.uploadKey === undefined) return { outcome: 'not-synced', ...counts };
@@ -110,7 +127,7 @@ export async function restoreVersions(
     if (failures === ATTEMPTS_MAX) return { outcome: 'too-many-conflicts', ...counts };
     onProgress(total - uploads.length, total);
     try {
-      const result = await uploadSome(storage.call, uploads, { live, key: live.uploadKey, limits });
+      const result = await uploadSome(storage.call, plan, { live, key: live.uploadKey, limits });
       // If a device now changes one of these, that change must stay.
       remaining = remaining.filter(({ login }) => !result.triedIds.has(login.id));
       refusedCount += result.refusedCount;
@@ -130,12 +147,16 @@ export async function restoreVersions(
  */
 async function uploadSome(
   call: CallStorage,
-  uploads: readonly Login[],
+  { uploads, undoIds }: RestorePlan,
   { live, key, limits }: { live: LiveState; key: KeyBundle; limits: UploadLimits },
 ) {
   const deleted = uploads.filter(({ id }) => asLogin(live.records.get(id)) === undefined);
   const [logins, replaces] = deleted.length > 0 ? [deleted, 'tombstones'] : [uploads, 'logins'];
-  const encrypt = async (login: Login) => ({ id: login.id, payload: await encryptRecord(login, key) });
+  // An undo gets no mark, so that the list reads as it did before the restore.
+  const encrypt = async (login: Login) => ({
+    id: login.id,
+    payload: await encryptRecord(login, key, !undoIds.has(login.id)),
+  });
   const body = firstUpload(await Promise.all(logins.slice(0, limits.max_post_records).map(encrypt)), limits);
   const tried = logins.slice(0, Math.max(1, body.length));
   const triedIds = new Set(tried.map(({ id }) => id));
@@ -168,9 +189,11 @@ async function readLive(storage: EncryptedStorage, known?: LiveState): Promise<L
 async function downloadLive({ call, syncKey }: EncryptedStorage) {
   const metaGlobal = await readPayload(call, '/storage/meta/global');
   const keys = await readPasswordKeys(await readPayload(call, '/storage/crypto/keys'), syncKey);
-  const { body } = await call<readonly EncryptedRecord[]>('/storage/passwords?full=1');
+  const { body } = await call<readonly StoredRecord[]>('/storage/passwords?full=1');
   const records = new Map((await decryptAll(body, keys)).map(({ id, record }) => [id, record]));
-  return { keys, uploadKey: syncsPasswords(metaGlobal) ? keys[0] : undefined, records };
+  const restored = body.filter(({ payload }) => isMarkedAsRestored(payload));
+  const restores = restored.map(({ id, modified }) => writeKey(id, 1000 * modified));
+  return { keys, uploadKey: syncsPasswords(metaGlobal) ? keys[0] : undefined, records, restores };
 }
 
 /** @returns an empty string if the record is missing */

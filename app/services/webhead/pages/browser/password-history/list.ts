@@ -6,14 +6,23 @@ import {
   searchGroups,
   type VersionGroup,
 } from '../../../../../domain/password-history/display.ts';
+import type { ListedVersion } from '../../../../../domain/password-history/listing.ts';
 import type { Login } from '../../../../../domain/password-history/logins.ts';
-import type { ListedVersion } from '../../../../../domain/password-history/restore.ts';
+import { toUnicode } from '../../../../../domain/password-history/punycode.ts';
 import { element } from '../form.ts';
-import { formatDate, HISTORY_MESSAGES } from './messages.ts';
+import { formatTime } from '../formats.ts';
+import { HISTORY_MESSAGES } from './messages.ts';
 
 /** Thousands of rows would slow down typing, and make the later groups hard to reach by keyboard. */
 const GROUP_STEPS = { first: 20, next: 50 };
 const ROW_STEPS = { first: 5, next: 100 };
+
+const BUTTONS = {
+  deleted: 'restoreAll',
+  changed: 'restoreAll',
+  savedAgain: 'useOldPasswords',
+  replacedByRestore: 'undoRestore',
+} as const;
 
 export interface VersionList {
   /** Also clears the selection. Without an argument, it drops all decrypted data. */
@@ -26,7 +35,7 @@ export function createVersionList(restore: (versions: readonly ListedVersion[]) 
   const selection = new Set<ListedVersion>();
   let groups: readonly VersionGroup[] = [];
   let canRestore = false;
-  const isRestorable = ({ obstacle }: ListedVersion) => canRestore && obstacle === undefined;
+  const isRestorable = ({ isBlocked }: ListedVersion) => canRestore && !isBlocked;
 
   const showSelection = () => {
     element('restore-selected').textContent = HISTORY_MESSAGES.restoreSelected(selection.size);
@@ -41,26 +50,32 @@ export function createVersionList(restore: (versions: readonly ListedVersion[]) 
       else selection.delete(version);
       showSelection();
     });
-    const text = create('span', { className: 'login' }, ...loginNames(version.login), ' ', ...rowNote(version));
+    const text = create('span', { className: 'login' }, ...loginNames(version.login), ' ');
+    text.append(...rowDetails(version), ...rowNote(version), ...rowWarning(version));
     return create('li', {}, create('label', {}, checkbox, text));
   };
 
   const renderGroup = ({ kind, replacedAt, versions }: VersionGroup): HTMLElement => {
-    const date = create('span', { className: 'hint' }, formatDate(replacedAt));
+    const date = create('span', { className: 'hint' }, formatTime(replacedAt));
     const heading = create('h3', { id: `${kind}-${replacedAt}` }, HISTORY_MESSAGES[kind](versions.length), ' ', date);
     const header = create('div', { className: 'group-header' }, heading);
     const restorable = versions.filter(isRestorable);
     if (restorable.length > 0) {
-      const label = HISTORY_MESSAGES[restorable.length === versions.length ? 'restoreAll' : 'restoreSome'];
+      const label = HISTORY_MESSAGES[restorable.length === versions.length ? BUTTONS[kind] : 'restoreSome'];
       const button = create('button', { className: 'second' }, label(restorable.length));
       button.setAttribute('aria-describedby', heading.id);
       button.addEventListener('click', () => restore(restorable));
       header.append(button);
     }
+    // The button also restores the rows that are not shown yet.
+    const warnings = versions.slice(ROW_STEPS.first).some(({ hasRenamedSuccessor }) => hasRenamedSuccessor)
+      ? [create('p', { className: 'warning' }, HISTORY_MESSAGES.renamedSuccessorInGroup)]
+      : [];
     const group = create(
       'div',
       { className: 'group' },
       header,
+      ...warnings,
       ...inSteps(create('ul'), versions, renderRow, ROW_STEPS),
     );
     group.setAttribute('role', 'group');
@@ -71,7 +86,7 @@ export function createVersionList(restore: (versions: readonly ListedVersion[]) 
   const render = () => {
     const found = searchGroups(groups, search.value);
     const count = found.reduce((sum, { versions }) => sum + versions.length, 0);
-    element('history-count').textContent = HISTORY_MESSAGES.found(count);
+    element('history-count').textContent = search.value.trim() === '' ? '' : HISTORY_MESSAGES.found(count);
     element('history-groups').replaceChildren(...inSteps(create('div'), found, renderGroup, GROUP_STEPS));
   };
   search.addEventListener('input', render);
@@ -117,20 +132,39 @@ function inSteps<Item>(
   return [container, button];
 }
 
-function loginNames({ hostname, username, httpRealm }: Login, separator = ' '): readonly (Node | string)[] {
-  const isolated = (text: string, className = '') => create('bdi', { className, translate: false }, displayText(text));
-  const realm = httpRealm ? [' (', isolated(httpRealm), ')'] : [];
-  return [isolated(hostname, 'site'), separator, username ? isolated(username) : HISTORY_MESSAGES.noUsername, ...realm];
+function isolated(text: string, className = ''): HTMLElement {
+  return create('bdi', { className, translate: false }, displayText(text));
 }
 
-function rowNote({ login, kind, current, obstacle }: ListedVersion): readonly HTMLElement[] {
+function loginNames({ hostname, username, httpRealm }: Login, separator = ' '): readonly (Node | string)[] {
+  const realm = httpRealm ? [' (', isolated(httpRealm), ')'] : [];
+  const site = isolated(toUnicode(hostname), 'site');
+  return [site, separator, username ? isolated(username) : HISTORY_MESSAGES.noUsername, ...realm];
+}
+
+function rowNote({ login, kind, current, isBlocked }: ListedVersion): readonly HTMLElement[] {
   const note = (...children: readonly (Node | string)[]) => [create('span', { className: 'hint' }, ...children)];
-  if (obstacle !== undefined) return note(HISTORY_MESSAGES[obstacle]);
+  if (isBlocked) return note(HISTORY_MESSAGES.unreadable);
+  if (kind === 'savedAgain') return note(HISTORY_MESSAGES.intoSavedAgain);
   if (current === undefined) return kind === 'deleted' ? [] : note(HISTORY_MESSAGES.deletedLater);
   const isRenamed = current.hostname !== login.hostname || current.username !== login.username;
   return isRenamed
     ? note(HISTORY_MESSAGES.replacesLogin, ' ', ...loginNames(current, ' · '))
-    : note(HISTORY_MESSAGES.replacesPassword);
+    : note(HISTORY_MESSAGES[kind === 'replacedByRestore' ? 'beforeRestore' : 'replacesPassword']);
+}
+
+function rowWarning({ hasRenamedSuccessor }: ListedVersion): readonly HTMLElement[] {
+  return hasRenamedSuccessor ? [create('span', { className: 'warning' }, HISTORY_MESSAGES.renamedSuccessor)] : [];
+}
+
+/** What tells similar rows apart. An international site also appears in Punycode, which exposes a lookalike. */
+function rowDetails({ login: { hostname, formSubmitURL }, usedSince }: ListedVersion): readonly HTMLElement[] {
+  const lines = [
+    toUnicode(hostname) === hostname ? [] : [isolated(hostname)],
+    formSubmitURL && formSubmitURL !== hostname ? [HISTORY_MESSAGES.formTarget, ' ', isolated(formSubmitURL)] : [],
+    usedSince === undefined ? [] : [HISTORY_MESSAGES.usedSince(usedSince)],
+  ];
+  return lines.filter(({ length }) => length > 0).map((line) => create('small', { className: 'hint' }, ...line, ' '));
 }
 
 /** Strings become text nodes. */

@@ -1,8 +1,9 @@
 /** Localized messages and labels of the password history's script. */
 
+import { formatTime } from '../formats.ts';
+
 const { lang } = document.documentElement;
 const NUMBER_FORMAT = new Intl.NumberFormat(lang);
-const DATE_FORMAT = new Intl.DateTimeFormat(lang, { dateStyle: 'medium', timeStyle: 'short' });
 const TIME_FORMAT = new Intl.DateTimeFormat(lang, { timeStyle: 'short' });
 
 const counted = (count: number, one: string, many: string) =>
@@ -11,12 +12,20 @@ const counted = (count: number, one: string, many: string) =>
 const ENGLISH = {
   deleted: (count: number) => counted(count, 'login deleted', 'logins deleted'),
   changed: (count: number) => counted(count, 'login changed', 'logins changed'),
+  savedAgain: (count: number) => counted(count, 'login that was saved again', 'logins that were saved again'),
+  replacedByRestore: (count: number) => `${counted(count, 'login', 'logins')} replaced by a restore`,
+  usedSince: (ms: number) => `Was in use since ${formatTime(ms)}`,
+  // Followed by a site.
+  formTarget: 'Form sent to',
   found: (count: number) => `${counted(count, 'version', 'versions')} found.`,
   unreadableVersions: (count: number) =>
     `${counted(count, 'version is', 'versions are')} not listed: the data is damaged, or its key is missing.`,
-  reach: (ms: number) => `Your history is complete back to ${DATE_FORMAT.format(ms)}.`,
+  reach: (ms: number) => `Your history is complete back to ${formatTime(ms)}.`,
   endsAt: (ms: number) => `This page signs you out at ${TIME_FORMAT.format(ms)}.`,
   restoreAll: (count: number) => (count === 1 ? 'Restore' : `Restore all ${NUMBER_FORMAT.format(count)}`),
+  useOldPasswords: (count: number): string => (count === 1 ? 'Use the old password' : 'Use the old passwords'),
+  undoRestore: (): string => 'Undo the restore',
+  undone: (count: number) => `The restore of ${counted(count, 'login', 'logins')} is undone. Sync your devices now.`,
   restoreSome: (count: number) => `Restore ${NUMBER_FORMAT.format(count)} of them`,
   restoreSelected: (count: number) => `Restore selected (${NUMBER_FORMAT.format(count)})`,
   showMore: (count: number) => `Show more (${NUMBER_FORMAT.format(count)} left)`,
@@ -25,10 +34,15 @@ const ENGLISH = {
     `${counted(count, 'login was', 'logins were')} not restored, to avoid a duplicate or the loss of a newer change, or because the server refused the upload. Check the list again.`,
   noUsername: 'No username',
   replacesPassword: 'Restoring replaces the current password.',
+  beforeRestore: 'The password from before the restore. Undoing replaces the current one.',
   // Followed by a site and a username.
   replacesLogin: 'Restoring replaces:',
   deletedLater: 'An earlier version of a login that was deleted later.',
-  duplicate: 'Cannot be restored while another saved login has this site and username.',
+  intoSavedAgain: 'This login exists again, with another password. The old password would replace that one.',
+  renamedSuccessor:
+    'A later login had this site and username, and was renamed. Sync every device before you restore, or one may keep the later password.',
+  renamedSuccessorInGroup:
+    'Some of these logins were saved again and then renamed. Sync every device before you restore, or one may keep a later password.',
   unreadable: 'Cannot be restored, because the current login on the server cannot be read.',
   notSynced:
     'Logins cannot be restored while passwords are not synced, or a first sync is running. Turn on passwords in the Sync settings of Firefox, let the sync finish, and refresh this list.',
@@ -53,12 +67,21 @@ const ENGLISH = {
 const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
   deleted: (count) => counted(count, 'credencial excluída', 'credenciais excluídas'),
   changed: (count) => counted(count, 'credencial alterada', 'credenciais alteradas'),
+  savedAgain: (count) => counted(count, 'credencial que foi salva de novo', 'credenciais que foram salvas de novo'),
+  replacedByRestore: (count) =>
+    `${counted(count, 'credencial substituída', 'credenciais substituídas')} por uma restauração`,
+  usedSince: (ms) => `Estava em uso desde ${formatTime(ms)}`,
+  formTarget: 'Formulário enviado a',
   found: (count) => `${counted(count, 'versão encontrada', 'versões encontradas')}.`,
   unreadableVersions: (count) =>
     `${counted(count, 'versão não aparece', 'versões não aparecem')} na lista: os dados estão danificados ou falta a chave.`,
-  reach: (ms) => `Seu histórico está completo desde ${DATE_FORMAT.format(ms)}.`,
+  reach: (ms) => `Seu histórico está completo desde ${formatTime(ms)}.`,
   endsAt: (ms) => `Esta página encerra sua sessão às ${TIME_FORMAT.format(ms)}.`,
   restoreAll: (count) => (count === 1 ? 'Restaurar' : `Restaurar as ${NUMBER_FORMAT.format(count)}`),
+  useOldPasswords: (count) => (count === 1 ? 'Usar a senha antiga' : 'Usar as senhas antigas'),
+  undoRestore: () => 'Desfazer a restauração',
+  undone: (count) =>
+    `A restauração de ${counted(count, 'credencial', 'credenciais')} foi desfeita. Sincronize seus dispositivos agora.`,
   restoreSome: (count) => `Restaurar ${NUMBER_FORMAT.format(count)} delas`,
   restoreSelected: (count) => `Restaurar selecionadas (${NUMBER_FORMAT.format(count)})`,
   showMore: (count) => `Mostrar mais (${count === 1 ? 'resta' : 'restam'} ${NUMBER_FORMAT.format(count)})`,
@@ -68,9 +91,14 @@ const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
     `${counted(count, 'credencial não foi restaurada', 'credenciais não foram restauradas')}, para evitar uma duplicata ou a perda de uma alteração mais recente, ou porque o servidor recusou o envio. Confira a lista de novo.`,
   noUsername: 'Sem nome de usuário',
   replacesPassword: 'Restaurar substitui a senha atual.',
+  beforeRestore: 'A senha de antes da restauração. Desfazer substitui a atual.',
   replacesLogin: 'Restaurar substitui:',
   deletedLater: 'Uma versão anterior de uma credencial que foi excluída depois.',
-  duplicate: 'Não pode ser restaurada enquanto outra credencial salva tiver este site e este nome de usuário.',
+  intoSavedAgain: 'Esta credencial existe de novo, com outra senha. A senha antiga substituiria a atual.',
+  renamedSuccessor:
+    'Uma credencial posterior tinha este site e este nome de usuário, e foi renomeada. Sincronize todos os dispositivos antes de restaurar, ou um deles pode ficar com a senha posterior.',
+  renamedSuccessorInGroup:
+    'Algumas destas credenciais foram salvas de novo e depois renomeadas. Sincronize todos os dispositivos antes de restaurar, ou um deles pode ficar com uma senha posterior.',
   unreadable: 'Não pode ser restaurada, porque a credencial atual no servidor não pode ser lida.',
   notSynced:
     'Não é possível restaurar enquanto as senhas não são sincronizadas ou uma primeira sincronização está em andamento. Ative as senhas nas configurações de sincronização do Firefox, espere a sincronização terminar e atualize esta lista.',
@@ -94,7 +122,3 @@ const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
 };
 
 export const HISTORY_MESSAGES = lang === 'pt-BR' ? BRAZILIAN_PORTUGUESE : ENGLISH;
-
-export function formatDate(ms: number): string {
-  return DATE_FORMAT.format(ms);
-}

@@ -1,7 +1,7 @@
 /** Runs the password history page from a sign-in until its session ends. */
 
 import { PASSWORD_HISTORY_PATH } from '../../../../../domain/password-history/api.ts';
-import type { ListedVersion } from '../../../../../domain/password-history/restore.ts';
+import type { ListedVersion } from '../../../../../domain/password-history/listing.ts';
 import { element, runAction, UserFacingError } from '../form.ts';
 import { failureMessage } from '../messages.ts';
 import { show } from '../views.ts';
@@ -78,7 +78,8 @@ export function createHistoryPage(showSignIn: () => void): (access: PasswordHist
         if (hasStatus(error, 401)) throw error;
         throw new UserFacingError(`${describeFailure(error)} ${HISTORY_MESSAGES.interrupted}`);
       });
-      const text = `${describeResult(result)} ${await refreshAfterChange(current)}`.trim();
+      const isUndo = versions.every(({ kind }) => kind === 'replacedByRestore');
+      const text = `${describeResult(result, isUndo)} ${await refreshAfterChange(current)}`.trim();
       if (result.outcome !== 'finished' || result.skippedCount > 0) throw new UserFacingError(text);
       return text;
     });
@@ -162,9 +163,9 @@ function showText(id: string, text: string | false): void {
   Object.assign(element(id), { textContent: text || '', hidden: !text });
 }
 
-function describeResult({ outcome, restoredCount, skippedCount }: RestoreResult): string {
+function describeResult({ outcome, restoredCount, skippedCount }: RestoreResult, isUndo: boolean): string {
   const sentences = [
-    restoredCount > 0 && HISTORY_MESSAGES.restored(restoredCount),
+    restoredCount > 0 && HISTORY_MESSAGES[isUndo ? 'undone' : 'restored'](restoredCount),
     skippedCount > 0 && HISTORY_MESSAGES.skipped(skippedCount),
     outcome === 'not-synced' && HISTORY_MESSAGES.stopped,
     outcome === 'too-many-conflicts' && HISTORY_MESSAGES.tooManyConflicts,
