@@ -6,12 +6,12 @@
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../platform/durations.ts';
 import { unavailable } from '../errors.ts';
 import { toSyncTime } from '../times.ts';
-import { isUnfinished, looksInterrupted, looksTabsOnly, type MetaGlobal } from './meta-global.ts';
+import { isUnfinished, looksTabsOnly, type MetaGlobal } from './meta-global.ts';
 
 const IDLE_TIME_MAX = toSyncTime(MINUTE_MS);
 const LEASE_TIME_MAX = toSyncTime(30 * MINUTE_MS);
 /** Firefox repeats a failed sync within 30 minutes. */
-const INTERRUPTED_LIST_WAIT = toSyncTime(HOUR_MS);
+const MISSING_LIST_WAIT = toSyncTime(HOUR_MS);
 /** An open Firefox runs a full sync at least once an hour, unless partial ones postpone it. */
 const SECOND_DEVICE_WAIT = toSyncTime(2 * HOUR_MS);
 /** A computer can sleep through a vacation. Until then, each of the user's writes costs a few more statements. */
@@ -62,7 +62,6 @@ export type Operation =
 export interface Situation {
   readonly lease: Lease;
   readonly tokenId: string;
-  readonly isThunderbird: boolean;
   readonly now: number;
   /** The stored `meta/global`. */
   readonly stored: MetaGlobal | undefined;
@@ -133,16 +132,17 @@ function finishFirstSync(situation: Situation): Decision {
   return { lease: withoutFirstSync(trustCaller(situation)) };
 }
 
-/** Firefox ignores this error, and sends its list of engines again after its next sync. */
+/**
+ * Firefox ignores this error, and sends its list of engines again after its next sync. Until then, the next device
+ * wipes the upload. A list with any data type but tabs may be the user's choice, so it is never rejected.
+ */
 function rejectIfPartial({ meta, isUpdate }: PutMeta, situation: Situation): void {
-  const { lease, now, stored, hasSyncIds, isThunderbird } = situation;
+  const { lease, now, stored, hasSyncIds } = situation;
   const { holder, takenOverAt = now } = lease;
   // The sync id also identifies a holder whose token has been renewed.
   if (holder === undefined || stored === undefined || stored.syncId !== meta.syncId || hasSyncIds) return;
   // If every engine has failed, Firefox updates the record without a list.
-  const isInterrupted = isUnfinished(meta) ? isUpdate : !isThunderbird && looksInterrupted(meta);
-  // Such a sync has uploaded data, which the next device would wipe as long as the list is missing.
-  const awaitsRetry = isInterrupted && Math.abs(now - holder.startedAt) < INTERRUPTED_LIST_WAIT;
+  const awaitsRetry = isUnfinished(meta) && isUpdate && Math.abs(now - holder.startedAt) < MISSING_LIST_WAIT;
   // Tabs matter only to a second device, so their wait runs only once there is one.
   const hasWaited = now - takenOverAt >= SECOND_DEVICE_WAIT;
   if (!hasWaited && (awaitsRetry || looksTabsOnly(meta)))

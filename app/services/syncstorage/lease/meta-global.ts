@@ -6,10 +6,6 @@ import { tryParseJson } from '../../../platform/json-depth.ts';
 const PAYLOAD_CHARACTERS_MAX = 16_384;
 /** These are synced on their own: by Firefox View, before sleep, and after a push message. */
 const QUICK_ENGINES = ['clients', 'tabs'];
-/** These are not offered in every country. */
-const AUTOFILL_ENGINES = ['addresses', 'creditcards'];
-/** The other engines that desktop Firefox enables by default, in the order in which it syncs them. */
-const ENGINE_ORDER = ['prefs', 'passwords', 'bookmarks', 'addons', 'forms', 'history'];
 
 export interface MetaGlobal {
   /** Undefined if the record is not in Firefox's format. */
@@ -39,13 +35,4 @@ export function isUnfinished({ syncId, engines }: MetaGlobal): boolean {
 export function looksTabsOnly({ engines, declined }: MetaGlobal): boolean {
   const isChosen = declined.includes('passwords') && declined.includes('bookmarks');
   return engines !== undefined && !isChosen && engines.every((name) => QUICK_ENGINES.includes(name));
-}
-
-/** Whether it lists the first of Firefox's engines, but not the last, as after a sync that a 503 has ended. */
-export function looksInterrupted({ engines = [], declined }: MetaGlobal): boolean {
-  const synced = engines.filter((name) => !QUICK_ENGINES.includes(name) && !AUTOFILL_ENGINES.includes(name));
-  // Forms have no setting of their own, and follow that of history.
-  const expected = ENGINE_ORDER.filter((name) => !declined.includes(name === 'forms' ? 'history' : name));
-  const isPrefix = expected.slice(0, synced.length).every((name) => synced.includes(name));
-  return isPrefix && synced.length > 0 && synced.length < expected.length;
 }

@@ -4,7 +4,6 @@
  * none, and costs no additional statement.
  */
 
-import { isThunderbirdUser } from '../../../domain/assignments/account-users.ts';
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
 import { LeaseChanged, unavailable } from '../errors.ts';
 import type {
@@ -103,7 +102,6 @@ function* getPermit(users: UserOperations, caller: Caller, tokenId: string, oper
   const { lease, ignoresRecord, requiresRefresh } = decide(operation, {
     lease: text === null ? { formerHolders: [] } : JSON.parse(text),
     tokenId,
-    isThunderbird: isThunderbirdUser(caller.owner ?? ''),
     now,
     stored: metaGlobal && parseMetaGlobal(metaGlobal.payload),
     hasSyncIds: (yield* users.record(meta, 'syncids')) !== undefined,

@@ -86,10 +86,4 @@ const POINTS = [
     expect(await dataOf(second).tabsElsewhere()).toContain(url);
     for (const firefox of [first, second]) expect(await firefox.run(enabledEngines)).toEqual(['tabs']);
   });
-
-  test('Firefox syncs its engines in the order by which the server recognizes an interrupted sync', async () => {
-    await using cleanup = new AsyncDisposableStack();
-    const { engines } = await startRecovery(cleanup, 'a first sign-in');
-    expect(engines.slice(0, 7)).toEqual(['prefs', 'passwords', 'tabs', 'bookmarks', 'addons', 'forms', 'history']);
-  });
 });

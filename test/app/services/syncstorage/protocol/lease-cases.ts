@@ -310,11 +310,6 @@ export function leaseCases(open: OpenService): void {
       [['clients', 'tabs'], ['history']],
       [['clients', 'tabs'], ['passwords']],
       [['clients', 'tabs'], ['bookmarks']],
-      [['clients', 'prefs', 'creditcards'], []],
-      [ALL_ENGINES.filter((name) => name !== 'history'), []],
-      [['clients', 'prefs', 'passwords'], []],
-      [['clients', 'prefs', 'passwords', 'bookmarks', 'addons', 'addresses'], []],
-      [['clients', 'passwords', 'tabs', 'bookmarks'], ['prefs']],
     ])('%j with %j declined gets 503, and the full list is then accepted', async (engines, declined) => {
       expect([await first.finish(engines, declined), await first.finish()]).toEqual([503, 200]);
     });
@@ -329,6 +324,11 @@ export function leaseCases(open: OpenService): void {
         ['bookmarks', 'addons', 'history'],
       ],
       [ALL_ENGINES.filter((name) => name !== 'passwords'), []],
+      [['clients', 'prefs', 'creditcards'], []],
+      [ALL_ENGINES.filter((name) => name !== 'history'), []],
+      [['clients', 'prefs', 'passwords'], []],
+      [['clients', 'prefs', 'passwords', 'bookmarks', 'addons', 'addresses'], []],
+      [['clients', 'passwords', 'tabs', 'bookmarks'], ['prefs']],
       [['clients', 'passwords', 'bookmarks'], []],
       [
         ['clients', 'passwords', 'bookmarks'],
@@ -339,21 +339,11 @@ export function leaseCases(open: OpenService): void {
       expect(await first.finish(engines, declined)).toBe(200);
     });
 
-    test.each([
-      ['left out', () => first.finishWithoutList()],
-      ['cut short', () => first.finish(['clients', 'prefs', 'passwords'])],
-    ])('may be %s only an hour after the start', async (_name, finish) => {
+    test('may be left out only an hour after the start', async () => {
       wait(HOUR_MS - 1000);
-      expect(await finish()).toBe(503);
+      expect(await first.finishWithoutList()).toBe(503);
       wait(1000);
-      expect(await finish()).toBe(200);
-    });
-
-    test("Thunderbird's needs one engine besides the devices", async () => {
-      const thunderbird = deviceOf(service.user(8, { fxa_uid: `${'a'.repeat(32)}:thunderbird` }), 'mail');
-      await thunderbird.start();
-      expect(await thunderbird.finish(['clients'])).toBe(503);
-      expect(await thunderbird.finish(['clients', 'prefs', 'passwords'])).toBe(200);
+      expect(await first.finishWithoutList()).toBe(200);
     });
 
     test('may be partial with meta/syncids beside it', async () => {
@@ -371,13 +361,13 @@ export function leaseCases(open: OpenService): void {
       expect(await third.finish(['tabs'])).toBe(200);
     });
 
-    test('may be cut short two hours after the first takeover, however often devices start again', async () => {
+    test('may have only tabs two hours after the first takeover, however often devices start again', async () => {
       const statuses: number[] = [];
       for (let index = 0; index < 4; index += 1) {
         wait(45 * MINUTE_MS);
         const device = deviceOf(tokenNamed(`token${index}`), `sync${index}`);
         await device.start();
-        statuses.push(await device.finish(['clients', 'prefs', 'passwords']));
+        statuses.push(await device.finish(['clients', 'tabs']));
       }
       expect(statuses).toEqual([503, 503, 503, 200]);
     });
