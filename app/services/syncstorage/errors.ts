@@ -50,6 +50,13 @@ export class LeaseChanged extends StorageRefused {
   }
 }
 
+/** Another device's first sync is running. The request handler catches this, and lets the request wait. */
+export class LeaseHeld extends StorageRefused {
+  constructor() {
+    super("another device holds the user's lease", { statusCode: 503 });
+  }
+}
+
 /** The token server has assigned a uid that has another owner, as it can after a restore of the accounts. */
 export class OwnerConflict extends StorageRefused {
   readonly conflict: UidConflict;

@@ -34,6 +34,12 @@ export const INTERNAL_LIMITS = {
    */
   busyRequests: 128,
   /**
+   * Requests that wait for another device's first sync. They count as in flight, but cannot make the service busy by
+   * themselves. Further ones get their response at once.
+   */
+  leaseWaits: 64,
+  userLeaseWaits: 4,
+  /**
    * Bytes of request and response bodies in memory. There is room for six maximum-size uploads in total, and two per
    * user.
    */

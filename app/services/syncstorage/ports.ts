@@ -37,7 +37,7 @@ export interface Caller {
    */
   readonly isPasswordHistorySignIn?: boolean;
   /**
-   * The lease that the operation expects and stores. Pass it only to writes and to `UserOperations.record`.
+   * The lease that the operation expects and stores. Pass it only to writes, `record` and `collections`.
    * @default - the lease is neither checked nor changed, except that `deleteAll` deletes it
    */
   readonly leaseUpdate?: LeaseUpdate | undefined;

@@ -5,7 +5,9 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { LeaseHeld } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
+import type { WaitForLease } from './lease/wait.ts';
 import type { Caller, Task } from './ports.ts';
 import { abortRequest, DISCONNECTED, type RequestEnd, type WatchOptions, watchUntilEnded } from './request-watch.ts';
 import { readBody } from './requests/body.ts';
@@ -21,13 +23,14 @@ export interface RequestHandlerOptions extends WatchOptions {
   readonly runUserTask: RunUserTask;
   /** Limits how fast a request's body is read. */
   readonly throttleBody: (request: IncomingMessage) => void;
+  readonly waitForLease: WaitForLease;
 }
 
 type RequestHandler = (request: FastifyRequest, reply: FastifyReply, handleRoute: UserRoutes[string]) => void;
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
   const admit = createAdmission(options.bufferBytesMax);
-  const { runUserTask } = options;
+  const { runUserTask, waitForLease } = options;
 
   return (request, reply, handleRoute) => {
     const { user, method, raw } = request;
@@ -48,6 +51,11 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     };
     const respond = () => userRequest.enqueue(() => handleRoute(request, reply, userRequest));
     const sendError = (error: unknown) => void reply.send(error);
+    const respondAfterLease = async () => {
+      if (await waitForLease(uid, respond)) return;
+      // A caller without a token id ignores the lease.
+      await userRequest.enqueue(() => handleRoute(request, reply, { ...userRequest, tokenId: undefined }));
+    };
 
     const hasBody = method === 'PUT' || method === 'POST';
     if (hasBody) {
@@ -57,7 +65,9 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     } else {
       // The scheduler runs a task synchronously unless it has to wait. A read from SQLite has therefore usually written
       // its whole response by the time `respond` returns, and nothing remains to be watched.
-      const handled = respond().catch(sendError);
+      const handled = respond().catch((error: unknown) =>
+        error instanceof LeaseHeld ? respondAfterLease().catch(sendError) : sendError(error),
+      );
       if (isResponseWritten(reply)) slot.release();
       else releaseWhenDone(slot, handled, watchUntilEnded(reply, user, options));
     }

@@ -4,11 +4,13 @@
  */
 
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../platform/durations.ts';
-import { unavailable } from '../errors.ts';
+import { LeaseHeld, unavailable } from '../errors.ts';
 import { toSyncTime } from '../times.ts';
 import { isUnfinished, looksTabsOnly, type MetaGlobal } from './meta-global.ts';
 
-const IDLE_TIME_MAX = toSyncTime(MINUTE_MS);
+/** The lease ends this long after its holder's last write. */
+export const IDLE_MS_MAX = 50_000;
+const IDLE_TIME_MAX = toSyncTime(IDLE_MS_MAX);
 const LEASE_TIME_MAX = toSyncTime(30 * MINUTE_MS);
 /** Firefox repeats a failed sync within 30 minutes. */
 const MISSING_LIST_WAIT = toSyncTime(HOUR_MS);
@@ -55,7 +57,7 @@ interface PutMeta {
 }
 
 export type Operation =
-  | { readonly kind: 'read-meta' | 'read-keys' | 'wipe' }
+  | { readonly kind: 'read-collections' | 'read-meta' | 'read-keys' | 'wipe' }
   | PutMeta
   | { readonly kind: 'upload' | 'delete-records' | 'delete-collection'; readonly collection: string };
 
@@ -81,9 +83,19 @@ export interface Decision {
 /** @throws StorageRefused 503 */
 export function decide(operation: Operation, before: Situation): Decision {
   const situation = { ...before, lease: withoutOutdated(before) };
+  if (operation.kind === 'read-collections') return decideCollectionsRead(situation);
   if (operation.kind === 'read-keys') return decideKeysRead(situation);
   if (operation.kind === 'read-meta') return decideMetaRead(situation);
   return decideChange(operation, situation);
+}
+
+/**
+ * Every sync starts with this read, and it is the only one that may wait. A Firefox that waited at `meta/global` would
+ * act on the collections that it read before, and wipe the finished upload if they included no keys.
+ */
+function decideCollectionsRead(situation: Situation): Decision {
+  if (isHeldByOther(situation)) throw new LeaseHeld();
+  return { lease: situation.lease };
 }
 
 /** Hides the keys from devices that would adopt them but keep their own `meta/global`. They then start afresh. */
@@ -150,7 +162,11 @@ function rejectIfPartial({ meta, isUpdate }: PutMeta, situation: Situation): voi
 }
 
 function rejectIfHeldByOther(situation: Situation): void {
-  if (isActive(situation) && !isHolder(situation)) throw unavailable("another device's first sync is running");
+  if (isHeldByOther(situation)) throw unavailable("another device's first sync is running");
+}
+
+function isHeldByOther(situation: Situation): boolean {
+  return isActive(situation) && !isHolder(situation);
 }
 
 /** Also drops the holder if its record was finished by a route or a release that knows no leases. */

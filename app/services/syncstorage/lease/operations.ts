@@ -5,7 +5,7 @@
  */
 
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
-import { LeaseChanged, unavailable } from '../errors.ts';
+import { LeaseChanged, LeaseHeld, unavailable } from '../errors.ts';
 import type {
   Caller,
   LeaseUpdate,
@@ -30,7 +30,7 @@ interface ClientUpload extends Upload {
   readonly isUpdate?: boolean;
 }
 
-interface LeasedOperations extends Pick<UserOperations, 'record' | 'delete' | 'deleteAll'> {
+interface LeasedOperations extends Pick<UserOperations, 'collections' | 'record' | 'delete' | 'deleteAll'> {
   upload(target: Target, upload: ClientUpload): Task<UploadResult>;
 }
 
@@ -43,13 +43,30 @@ interface Permit {
 }
 
 export function withLease(users: UserOperations): LeasedOperations {
+  /** A read cannot store a lease, so this does. @returns the lease that the read must then expect */
+  function* storeLease(caller: Caller, { leaseUpdate }: Permit): Task<LeaseUpdate | undefined> {
+    if (!changesLease(leaseUpdate)) return leaseUpdate;
+    yield* users.updateLease({ ...caller, leaseUpdate });
+    return leaseUpdate && unchanged(leaseUpdate.next);
+  }
   function* readRecord(target: Target, id: string, permit: Permit): Task<StoredRecord | undefined> {
-    const { leaseUpdate, ignoresRecord } = permit;
-    if (changesLease(leaseUpdate)) yield* users.updateLease({ ...target, leaseUpdate });
-    if (ignoresRecord) return undefined;
-    return yield* users.record({ ...target, leaseUpdate: leaseUpdate && unchanged(leaseUpdate.next) }, id);
+    const leaseUpdate = yield* storeLease(target, permit);
+    return permit.ignoresRecord ? undefined : yield* users.record({ ...target, leaseUpdate }, id);
+  }
+  function* readCollections(caller: Caller, knownModified: number | undefined, permit: Permit) {
+    const leaseUpdate = yield* storeLease(caller, permit);
+    return yield* users.collections({ ...caller, leaseUpdate }, knownModified);
   }
   return {
+    *collections(caller, knownModified) {
+      const read = (permit: Permit) => readCollections(caller, knownModified, permit);
+      try {
+        return yield* runWithLease(users, caller, { kind: 'read-collections' }, read);
+      } catch (error) {
+        // A holder that uploads through another instance can renew its lease during every attempt.
+        throw error instanceof LeaseChanged ? new LeaseHeld() : error;
+      }
+    },
     record: (target, id) => {
       const kind = readKindOf(target, id);
       if (kind === undefined) return users.record(target, id);

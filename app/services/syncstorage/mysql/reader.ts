@@ -17,6 +17,7 @@ interface UserRow extends AccessRow {
 
 interface TimesRow extends UserRow {
   readonly uid: number;
+  readonly lease: string | null;
   /** Null if the user has no collection. */
   readonly times: readonly Entry[] | null;
 }
@@ -47,7 +48,7 @@ export function createReader(context: Context) {
   // Every sync starts with this read, so simultaneous requests share one statement.
   const selectTimes = createBatchedLookup(connection, {
     query: (uids) =>
-      CompiledQuery.raw(`select uid, modified, ${ACCESS_COLUMNS},
+      CompiledQuery.raw(`select uid, modified, u.lease, ${ACCESS_COLUMNS},
         (select json_arrayagg(json_array(name, c.modified)) from collections c where c.uid = u.uid) as times
         from users u force index (primary) where uid in (${uids.map(() => '?')})`) as CompiledQuery<TimesRow>,
     keyOf: ({ uid }) => String(uid),
@@ -84,6 +85,7 @@ export function createReader(context: Context) {
         const row = await selectTimes(String(caller.uid));
         return row === undefined ? [] : [row];
       });
+      checkLease(caller.leaseUpdate, user.lease);
       const { modified } = user;
       const times = modified === knownModified ? [] : (user.times ?? []);
       return { modified, value: times.toSorted(byName).map(([name, time]) => ({ name, modified: time })) };

@@ -1,6 +1,7 @@
 /** The `/info/*` routes: collection timestamps, record counts, usage, quota and server limits. */
 
 import { LRUCache } from 'lru-cache';
+import { withLease } from '../lease/operations.ts';
 import { LIMITS } from '../limits.ts';
 import { checkConditions } from '../requests/conditions.ts';
 import { jsonObject, sendJson } from '../responses.ts';
@@ -15,6 +16,7 @@ const NEVER_MODIFIED = 0;
 
 export function infoRoutes({ store }: RouteOptions): UserRoutes {
   const { users, quotaBytes } = store;
+  const leased = withLease(users);
   const limits = JSON.stringify(LIMITS);
   const cache = new LRUCache<number, { readonly modified: number; readonly text: string }>({
     ...CACHE_LIMITS,
@@ -24,7 +26,9 @@ export function infoRoutes({ store }: RouteOptions): UserRoutes {
     // Cached, because every sync starts with this request and usually nothing has changed.
     *'GET /info/collections'(request, reply, user) {
       let cached = cache.get(user.uid);
-      const { modified, value } = yield* users.collections(user, cached?.modified);
+      // The password history's page is no syncing device, and a user is watching it, so it never waits.
+      const source = request.user?.isPasswordHistorySignIn ? users : leased;
+      const { modified, value } = yield* source.collections(user, cached?.modified);
       if (cached?.modified !== modified) {
         cached = { modified, text: jsonObject(value.map((entry) => [entry.name, formatSyncTime(entry.modified)])) };
         cache.set(user.uid, cached);

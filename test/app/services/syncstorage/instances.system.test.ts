@@ -66,6 +66,16 @@ test('of two simultaneous fresh starts, one gets the lease, and both instances k
   }
 });
 
+test('a request waits on one instance while the holder renews its lease on the other', async () => {
+  const holder = fast.user(1100, { salt: 'holder' });
+  const putMeta = (payload: string) => holder('PUT', '/storage/meta/global', { body: { payload } });
+  await putMeta('{"syncID":"a"}');
+  const waiting = ['a', 'b', 'c', 'd'].map((salt) => slow.user(1100, { salt })('GET', '/info/collections'));
+  for (let index = 0; index < 300; index += 1) await holder('PUT', `/storage/passwords/p${index}`, { body: {} });
+  const finished = await putMeta('{"syncID":"a","engines":{"passwords":{}}}');
+  expect(await Promise.all(waiting)).toMatchObject(Array(4).fill({ status: 200, json: { meta: finished.json } }));
+});
+
 test("a new user's conditional write and a batch's commit each have one winner", async () => {
   const headers = { 'x-if-unmodified-since': '0' };
   expect(await onBoth(1, 'PUT', '/storage/meta/global', { body: {}, headers })).toEqual([200, 412]);

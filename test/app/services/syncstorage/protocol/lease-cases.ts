@@ -111,10 +111,10 @@ export function leaseCases(open: OpenService): void {
       ['POST', '/storage/passwords', { body: [{ id: 'b' }, { id: 'c' }] }],
       ['POST', '/storage/bookmarks?batch=true', { body: [{ id: 'b' }] }],
       ['DELETE', '/storage/history', {}],
-    ])("the lease ends a minute after the holder's %s %s", async (...request) => {
-      wait(50_000);
+    ])("the lease ends 50 s after the holder's %s %s", async (...request) => {
+      wait(40_000);
       await first.send(...request);
-      wait(59_990);
+      wait(49_990);
       await first.readMeta();
       expect(await second.readMeta()).toBe(503);
       wait(10);

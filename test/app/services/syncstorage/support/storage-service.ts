@@ -3,8 +3,10 @@
 import type { FastifyInstance } from 'fastify';
 import { pino } from 'pino';
 import { createTokenSigner, type ServiceToken } from '../../../../../app/domain/assignments/service-token.ts';
+import { MINUTE_MS } from '../../../../../app/platform/durations.ts';
 import { writeHawkHeader } from '../../../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../../../app/platform/hawk/mac.ts';
+import type { Clock } from '../../../../../app/platform/waiting.ts';
 import { createAuthentication } from '../../../../../app/services/syncstorage/authentication.ts';
 import { createFailover } from '../../../../../app/services/syncstorage/failover.ts';
 import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
@@ -55,6 +57,8 @@ interface ServiceOptions {
   readonly serviceCalls?: ServiceCalls;
   readonly limits?: { readonly connectionsMax: number; readonly bufferBytesMax: number };
   readonly clock?: { ms: number };
+  /** Times the wait for another device's first sync. @default - the wait times out at once, and `clock` stands still */
+  readonly waitClock?: Clock;
   /** Receives the log lines. */
   readonly lines?: string[];
 }
@@ -81,10 +85,10 @@ export interface ProtocolService extends ReturnType<typeof serveStore> {
 }
 
 /** Opens a service on an empty database. */
-export type OpenService = (options?: Pick<ServiceOptions, 'quotaBytes' | 'lines'>) => Promise<ProtocolService>;
+export type OpenService = (options?: Pick<ServiceOptions, 'quotaBytes' | 'lines' | 'waitClock'>) => Promise<ProtocolService>;
 
 export function serveStore(store: RecordStore, clock: { ms: number }, options: ServiceOptions) {
-  const { serviceCalls, lines, limits, otherNodeUrl } = options;
+  const { serviceCalls, lines, limits, otherNodeUrl, waitClock = createInstantClock() } = options;
   const { addresses, admin } = store;
   const secrets = [SECRET];
   const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
@@ -100,6 +104,7 @@ export function serveStore(store: RecordStore, clock: { ms: number }, options: S
     collectGarbageIfNeeded: () => undefined,
     serviceCalls,
     now,
+    waitClock,
     drainMs: 0,
     ...limits,
   });
@@ -117,6 +122,14 @@ export function serveStore(store: RecordStore, clock: { ms: number }, options: S
       await admin.close();
     },
   };
+}
+
+function createInstantClock(): Clock {
+  let ms = 0;
+  const sleep = async () => {
+    ms += MINUTE_MS;
+  };
+  return { now: () => ms, sleep };
 }
 
 export type StorageService = ReturnType<typeof openStorageService>;

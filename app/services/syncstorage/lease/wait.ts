@@ -1,0 +1,65 @@
+/**
+ * Delays a device's `info/collections` until another device's first sync has ended. After a 503, Firefox would not sync
+ * again for up to an hour.
+ */
+
+import type { Log } from '../../../platform/log.ts';
+import { limitedLog } from '../../../platform/log-limit.ts';
+import { type Clock, poll, systemClock } from '../../../platform/waiting.ts';
+import { LeaseHeld, unavailable } from '../errors.ts';
+import { INTERNAL_LIMITS } from '../limits.ts';
+import { IDLE_MS_MAX } from './decide.ts';
+
+/**
+ * Outlasts an idle lease, such as the one that a restarted Firefox held with its previous token. It must stay below the
+ * 60 s after which nginx, load balancers and this server's own sockets time out.
+ */
+export const LEASE_WAIT_MS = IDLE_MS_MAX;
+/** Polling also notices a lease that has expired, or that another instance has ended. */
+const POLL_INTERVAL_MS = 1000;
+const MONOTONIC_CLOCK: Clock = { ...systemClock, now: () => performance.now() };
+
+interface LeaseWaitOptions {
+  readonly log: Log;
+  readonly isDraining: () => boolean;
+  readonly clock?: Clock | undefined;
+}
+
+/**
+ * Repeats `respond` while it throws LeaseHeld. Call it outside the user's queue, which the lease's holder needs.
+ * @returns false if there is no response yet, because the time is up or too many requests are waiting
+ * @throws StorageRefused 503 at a shutdown
+ */
+export type WaitForLease = (uid: number, respond: () => Promise<void>) => Promise<boolean>;
+
+export function createLeaseWait({ log, isDraining, clock = MONOTONIC_CLOCK }: LeaseWaitOptions): WaitForLease {
+  /** The uid of each waiting request. */
+  const waiting: number[] = [];
+  const hasRoomFor = (uid: number) =>
+    waiting.length < INTERNAL_LIMITS.leaseWaits &&
+    waiting.filter((other) => other === uid).length < INTERNAL_LIMITS.userLeaseWaits;
+
+  const tryToRespond = async (respond: () => Promise<void>) => {
+    // Collections that were read now could be outdated when the restart lets the device's next request through.
+    if (isDraining()) throw unavailable("a shutdown has ended the wait for another device's first sync");
+    try {
+      await respond();
+      return true;
+    } catch (error) {
+      if (error instanceof LeaseHeld) return false;
+      throw error;
+    }
+  };
+
+  return async (uid, respond) => {
+    if (!hasRoomFor(uid)) return false;
+    limitedLog(log, String(uid)).info('a request waits for a first sync');
+    waiting.push(uid);
+    try {
+      const options = { timeoutMs: LEASE_WAIT_MS, intervalMs: POLL_INTERVAL_MS, clock };
+      return await poll(options, () => tryToRespond(respond), Boolean);
+    } finally {
+      waiting.splice(waiting.indexOf(uid), 1);
+    }
+  };
+}
