@@ -43,8 +43,8 @@ export interface Lease {
   readonly takenOverAt?: number | undefined;
   readonly formerHolders: readonly FormerHolder[];
   /**
-   * Set while a former holder may still return with a renewed token. It is the last token that has read or stored
-   * `meta/global`, which a former holder has not.
+   * Set while a former holder may still return with a renewed token. It is the last token whose device has
+   * learned of the takeover, for example by reading `meta/global`.
    */
   readonly trustedTokenId?: string | undefined;
 }
@@ -95,7 +95,10 @@ export function decide(operation: Operation, before: Situation): Decision {
  */
 function decideCollectionsRead(situation: Situation): Decision {
   if (isHeldByOther(situation)) throw new LeaseHeld();
-  return { lease: situation.lease };
+  const { lease } = situation;
+  // The response shows a former holder that its keys were replaced, and it then discards its own `meta/global`.
+  const willReset = lease.holder === undefined && lease.formerHolders.every(({ hasKeys }) => hasKeys);
+  return { lease: willReset ? trustCaller(situation) : lease };
 }
 
 /** Hides the keys from devices that would adopt them but keep their own `meta/global`. They then start afresh. */

@@ -269,6 +269,27 @@ export function leaseCases(open: OpenService): void {
     });
 
     test.each([
+      ['clients/a', 200],
+      ['crypto/keys', 503],
+    ])("if the former holder's last write was %s, a deletion after info/collections gets %i", async (path, status) => {
+      await first.start();
+      await first.put(path);
+      await takeOver();
+      await tokenNamed('renewed')('GET', '/info/collections');
+      expect(await deleteAs('renewed')).toBe(status);
+    });
+
+    test("info/collections permits no deletion until the successor's first sync is finished", async () => {
+      await first.start();
+      await first.put('clients/a');
+      wait(MINUTE_MS);
+      await second.start();
+      wait(MINUTE_MS);
+      await tokenNamed('renewed')('GET', '/info/collections');
+      expect(await deleteAs('renewed')).toBe(503);
+    });
+
+    test.each([
       ['clients/a', [503, 200, 200, 200]],
       ['crypto/keys', [503, 503, 503, 200]],
     ])("if the former holder's last write was %s, unknown tokens' deletions get %j", async (path, expected) => {
