@@ -3,9 +3,9 @@
  * handler on the user's queue.
  */
 
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { LeaseHeld } from './errors.ts';
+import { LeaseHeld, unavailable } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
 import type { WaitForLease } from './lease/wait.ts';
 import type { Caller, Task } from './ports.ts';
@@ -52,7 +52,11 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     const respond = () => userRequest.enqueue(() => handleRoute(request, reply, userRequest));
     const sendError = (error: unknown) => void reply.send(error);
     const respondAfterLease = async () => {
-      if (await waitForLease(uid, respond)) return;
+      const hasResponded = await waitForLease(uid, () => {
+        rejectIfStopping(reply);
+        return respond();
+      });
+      if (hasResponded) return;
       // A caller without a token id ignores the lease.
       await userRequest.enqueue(() => handleRoute(request, reply, { ...userRequest, tokenId: undefined }));
     };
@@ -72,6 +76,18 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       else releaseWhenDone(slot, handled, watchUntilEnded(reply, user, options));
     }
   };
+}
+
+/**
+ * Ends a wait at a shutdown. Collections that were sent now could be outdated when the device's next request gets through.
+ * @throws StorageRefused 503
+ */
+function rejectIfStopping(reply: FastifyReply): void {
+  // A box closes its main port before it stops this service, and waits for that port's requests.
+  const { server } = reply.request.raw.socket as { server?: Server };
+  if (!reply.server.isDraining() && server?.listening !== false) return;
+  reply.header('connection', 'close');
+  throw unavailable("a shutdown has ended the wait for another device's first sync");
 }
 
 /** Whether the response is complete, and none of it is still buffered in this process. */

@@ -6,7 +6,7 @@
 import type { Log } from '../../../platform/log.ts';
 import { limitedLog } from '../../../platform/log-limit.ts';
 import { type Clock, poll, systemClock } from '../../../platform/waiting.ts';
-import { LeaseHeld, unavailable } from '../errors.ts';
+import { LeaseHeld } from '../errors.ts';
 import { INTERNAL_LIMITS } from '../limits.ts';
 import { IDLE_MS_MAX } from './decide.ts';
 
@@ -19,37 +19,18 @@ export const LEASE_WAIT_MS = IDLE_MS_MAX;
 const POLL_INTERVAL_MS = 1000;
 const MONOTONIC_CLOCK: Clock = { ...systemClock, now: () => performance.now() };
 
-interface LeaseWaitOptions {
-  readonly log: Log;
-  readonly isDraining: () => boolean;
-  readonly clock?: Clock | undefined;
-}
-
 /**
  * Repeats `respond` while it throws LeaseHeld. Call it outside the user's queue, which the lease's holder needs.
  * @returns false if there is no response yet, because the time is up or too many requests are waiting
- * @throws StorageRefused 503 at a shutdown
  */
 export type WaitForLease = (uid: number, respond: () => Promise<void>) => Promise<boolean>;
 
-export function createLeaseWait({ log, isDraining, clock = MONOTONIC_CLOCK }: LeaseWaitOptions): WaitForLease {
+export function createLeaseWait(log: Log, clock = MONOTONIC_CLOCK): WaitForLease {
   /** The uid of each waiting request. */
   const waiting: number[] = [];
   const hasRoomFor = (uid: number) =>
     waiting.length < INTERNAL_LIMITS.leaseWaits &&
     waiting.filter((other) => other === uid).length < INTERNAL_LIMITS.userLeaseWaits;
-
-  const tryToRespond = async (respond: () => Promise<void>) => {
-    // Collections that were read now could be outdated when the restart lets the device's next request through.
-    if (isDraining()) throw unavailable("a shutdown has ended the wait for another device's first sync");
-    try {
-      await respond();
-      return true;
-    } catch (error) {
-      if (error instanceof LeaseHeld) return false;
-      throw error;
-    }
-  };
 
   return async (uid, respond) => {
     if (!hasRoomFor(uid)) return false;
@@ -62,4 +43,14 @@ export function createLeaseWait({ log, isDraining, clock = MONOTONIC_CLOCK }: Le
       waiting.splice(waiting.indexOf(uid), 1);
     }
   };
+}
+
+async function tryToRespond(respond: () => Promise<void>): Promise<boolean> {
+  try {
+    await respond();
+    return true;
+  } catch (error) {
+    if (error instanceof LeaseHeld) return false;
+    throw error;
+  }
 }

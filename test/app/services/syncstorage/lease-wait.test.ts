@@ -2,10 +2,10 @@
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { type IncomingMessage, request } from 'node:http';
+import { createServer, type IncomingMessage, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { expect, test } from '@jest/globals';
 import { STALLED_MS } from '../../../../app/platform/connection-limit.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
 import { LEASE_WAIT_MS } from '../../../../app/services/syncstorage/lease/wait.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { authorizationOf, openStorageService, tokenOf } from './support/storage-service.ts';
@@ -18,15 +18,20 @@ async function startFirstSync(cleanup: AsyncDisposableStack, sleep: () => Promis
   const lines: string[] = [];
   const service = openStorageService({ lines, waitClock: { now: () => 0, sleep } });
   cleanup.defer(service.close);
-  await service.app.listen({ host: '127.0.0.1', port: 0 });
+  await service.app.ready();
+  // Passes requests to the service as a box's main port does.
+  const mainPort = createServer(service.app.routing).listen(0, '127.0.0.1');
+  cleanup.defer(() => void mainPort.close());
+  await once(mainPort, 'listening');
+  const { port } = mainPort.address() as AddressInfo;
   await service.user(7, { salt: 'first' })('PUT', META, { body: { payload: '{"syncID":"a"}' } });
   const open = (salt: string, method: string, path: string) => {
     const resource = `/1.5/7${path}`;
     const authorization = authorizationOf(tokenOf({ uid: 7, salt }), { method, resource });
     const headers = { authorization, 'content-type': 'application/json' };
-    return request(`http://127.0.0.1:${listeningPort(service.app)}${resource}`, { method, headers, agent: false });
+    return request(`http://127.0.0.1:${port}${resource}`, { method, headers, agent: false });
   };
-  return { service, lines, open };
+  return { service, lines, mainPort, open };
 }
 
 test('the sockets and the proxies allow for the whole wait', () => {
@@ -45,14 +50,24 @@ test('the wait is logged, and ends when its client disconnects', async () => {
   await until('its end', async () => lines.join().includes('the client disconnected before the response'));
 });
 
+test("the wait ends with 503 when a box's main port closes", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { lines, mainPort, open } = await startFirstSync(cleanup, () => new Promise(setImmediate));
+  const waiting = open('second', 'GET', '/info/collections').setHeader('connection', 'keep-alive').end();
+  await until('the wait', async () => lines.join().includes('a request waits for a first sync'));
+  mainPort.close();
+  const [response] = (await once(waiting, 'response')) as [IncomingMessage];
+  expect(response.resume()).toMatchObject({ statusCode: 503, headers: { connection: 'close', 'retry-after': '10' } });
+});
+
 test.each([
   { seconds: 49, outcome: 'keeps the lease', expected: [503, 200] },
   { seconds: 50, outcome: 'is taken over, and cannot disturb its successor', expected: [200, 503] },
 ])('an upload whose body takes $seconds s $outcome', async ({ seconds, expected }) => {
   await using cleanup = new AsyncDisposableStack();
-  const { service, open } = await startFirstSync(cleanup, async () => undefined);
+  const { service, mainPort, open } = await startFirstSync(cleanup, async () => undefined);
   const upload = open('first', 'POST', '/storage/passwords');
-  const arrival = once(service.app.server, 'request');
+  const arrival = once(mainPort, 'request');
   upload.write('[{"id":"a",');
   await arrival;
   service.clock.ms += seconds * 1000;
