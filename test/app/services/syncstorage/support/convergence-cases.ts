@@ -4,71 +4,19 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { HOUR_MS, MINUTE_MS } from '../../../../../app/platform/durations.ts';
 import { SEED } from '../../../../support/seed.ts';
-import { ENGINES, SimulatedDesktop, type SimulatedDevice, SimulatedPhone } from './simulated-devices.ts';
+import { ENGINES, SimulatedDesktop, SimulatedPhone } from './simulated-devices.ts';
+import { type Kind, SteppedDevice } from './stepped-device.ts';
 import type { ProtocolService, SendRequest } from './storage-service.ts';
 
 type Instance = Pick<ProtocolService, 'user' | 'admin' | 'clock'>;
-type Kind = typeof SimulatedDesktop | typeof SimulatedPhone;
-
-/** A device whose requests are sent only when the test says so. */
-class SteppedDevice {
-  readonly device: SimulatedDevice;
-  readonly #connect: (salt: string) => SendRequest;
-  #sendRequest: SendRequest;
-  #tokenCount = 0;
-  #sync: Promise<unknown> | undefined;
-  #arrival = Promise.withResolvers<void>();
-  #release: (isDelivered: boolean) => void = () => undefined;
-
-  constructor(name: string, kind: Kind, declined: readonly string[], connect: (salt: string) => SendRequest) {
-    this.#connect = connect;
-    this.#sendRequest = connect(name);
-    const transport = async (...request: Parameters<SendRequest>) => {
-      const isDelivered = await new Promise<boolean>((resolve) => {
-        this.#release = resolve;
-        this.#arrival.resolve();
-      });
-      return isDelivered ? this.#sendRequest(...request) : undefined;
-    };
-    this.device = new kind(name, transport, declined);
-  }
-
-  /** Sends the next requests of the running sync, or of a new one. @returns whether that sync has ended */
-  async send(count: number, only?: readonly string[]): Promise<boolean> {
-    if (this.#sync === undefined) await this.#untilNextRequest(() => this.#start(only));
-    for (let sent = 0; sent < count && this.#sync !== undefined; sent += 1)
-      await this.#untilNextRequest(() => this.#release(true));
-    return this.#sync === undefined;
-  }
-
-  renewToken(): void {
-    this.#tokenCount += 1;
-    this.#sendRequest = this.#connect(`${this.device.name}${this.#tokenCount}`);
-  }
-
-  /** Fails all remaining requests of the running sync. */
-  async goOffline(): Promise<void> {
-    while (this.#sync !== undefined) await this.#untilNextRequest(() => this.#release(false));
-  }
-
-  #start(only: readonly string[] | undefined): void {
-    this.#sync = this.device.sync(only).then(() => {
-      this.#sync = undefined;
-    });
-  }
-
-  async #untilNextRequest(proceed: () => void): Promise<void> {
-    this.#arrival = Promise.withResolvers();
-    proceed();
-    await Promise.race([this.#arrival.promise, this.#sync]);
-  }
-}
 
 interface Setup {
   readonly kinds: readonly [Kind, Kind];
   readonly declined: readonly string[];
   /** Whether both devices have synced before, and the user has then deleted the data. */
   readonly wasDeleted: boolean;
+  /** Whether the user turns their data types on again after a 503, which can cut the first list of engines short. */
+  readonly checksDataTypes?: boolean;
 }
 type Wait = (ms: number) => void;
 type Story = (first: SteppedDevice, second: SteppedDevice, wait: Wait) => Promise<unknown>;
@@ -84,6 +32,15 @@ const PAIRS = {
 /** What happens after some requests of the first device, before it continues. */
 const INTERRUPTIONS: Readonly<Record<string, Story>> = {
   'the second syncs': (_first, second) => second.send(ALL),
+  'the second waits for a slow upload': async (first, second, wait) => {
+    for (let step = 0; step < 2; step += 1) {
+      await second.send(ALL);
+      wait(30_000);
+      await first.send(1);
+    }
+    await second.send(ALL);
+  },
+  'the first restarts': (first) => first.restart(),
   'the first pauses, and the second takes over': (_first, second, wait) => {
     wait(2 * MINUTE_MS);
     return second.send(ALL);
@@ -146,12 +103,22 @@ function storyOf(steps: readonly Step[]): Story {
   };
 }
 
-/** @param instances share one database and one clock. Requests go to each in turn. */
+/** What remains stands for records that only one device has. */
+function keepOwnRecords(devices: readonly SteppedDevice[]): void {
+  for (const { device } of devices) for (const engine of ENGINES) device.records.set(engine, new Set([device.name]));
+}
+
+function turnOn(devices: readonly SteppedDevice[], engines: readonly string[]): void {
+  for (const { device } of devices) if (device instanceof SimulatedDesktop) device.turnOn(engines);
+}
+
+/** @param instances share one database and one clock, and use `steppedWaitClock`. Requests go to each in turn. */
 export function convergenceCases(instances: () => readonly [Instance, ...Instance[]]): void {
   let lastUid = 0;
   let requestCount = 0;
 
-  async function expectConvergence({ kinds, declined, wasDeleted }: Setup, story: Story, label = ''): Promise<void> {
+  async function expectConvergence(setup: Setup, story: Story, label = ''): Promise<void> {
+    const { kinds, declined, wasDeleted, checksDataTypes = false } = setup;
     const all = instances();
     const [{ admin, clock }] = all;
     const uid = ++lastUid;
@@ -173,18 +140,20 @@ export function convergenceCases(instances: () => readonly [Instance, ...Instanc
     if (wasDeleted) {
       await syncInTurn(2);
       await admin.deleteData(uid);
-      // These stand for records that only one device has.
-      for (const { device } of [first, second])
-        for (const engine of ENGINES) device.records.set(engine, new Set([device.name]));
+      keepOwnRecords([first, second]);
     }
     await story(first, second, wait);
     await syncInTurn(6);
+    const enabled = ENGINES.filter((engine) => !declined.includes(engine));
+    if (checksDataTypes && (first.wasCutShort || second.wasCutShort)) {
+      turnOn([first, second], enabled);
+      await syncInTurn(2);
+    }
     const results = [first, second].map(({ device: { records, enabled } }) => ({
       passwords: [...(records.get('passwords') ?? [])].sort(),
       bookmarks: [...(records.get('bookmarks') ?? [])].sort(),
       enabled,
     }));
-    const enabled = ENGINES.filter((engine) => !declined.includes(engine));
     const expected = { passwords: ['first', 'second'], bookmarks: ['first', 'second'], enabled };
     expect({ label, results }).toEqual({ label, results: [expected, expected] });
   }
@@ -207,7 +176,7 @@ export function convergenceCases(instances: () => readonly [Instance, ...Instanc
         wasDeleted: fc.boolean(),
       });
       const property = fc.asyncProperty(setups, RANDOM_STEPS, (setup, steps) =>
-        expectConvergence({ ...setup, kinds }, storyOf(steps)),
+        expectConvergence({ ...setup, kinds, checksDataTypes: true }, storyOf(steps)),
       );
       return fc.assert(property, { seed: SEED, numRuns: RANDOM_RUNS });
     });

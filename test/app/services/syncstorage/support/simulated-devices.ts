@@ -7,6 +7,9 @@ import type { SendRequest, StorageResponse } from './storage-service.ts';
 
 /** In desktop Firefox's order. */
 export const ENGINES = ['prefs', 'passwords', 'tabs', 'bookmarks', 'addons', 'forms', 'history'];
+/** Desktop Firefox syncs these only if the user turns them on. */
+export const OPTIONAL_ENGINES = ['addresses', 'creditcards'];
+const ALL_ENGINES = [...ENGINES, ...OPTIONAL_ENGINES];
 const PHONE_ENGINES = ['passwords', 'tabs', 'bookmarks', 'history'];
 const META = '/storage/meta/global';
 const KEYS = '/storage/crypto/keys';
@@ -61,13 +64,16 @@ export abstract class SimulatedDevice {
     this.#transport = transport;
     this.declined = declined;
     this.enabled = ENGINES.filter((engine) => !declined.includes(engine));
-    for (const engine of ['clients', ...ENGINES]) this.records.set(engine, new Set([name]));
+    for (const engine of ['clients', ...ALL_ENGINES]) this.records.set(engine, new Set([name]));
   }
 
   /** @param only the engines of a partial sync */
   async sync(only?: readonly string[]): Promise<void> {
     await failureOf(this.runSync(only));
   }
+
+  /** Forgets what the device keeps only in memory. */
+  restart(): void {}
 
   protected abstract runSync(only: readonly string[] | undefined): Promise<void>;
 
@@ -122,6 +128,12 @@ export class SimulatedDesktop extends SimulatedDevice {
   #metaTime: number | undefined;
   #keys: Stored | undefined;
   readonly #engineIds = new Map<string, string>();
+  #turnedOn: readonly string[] = [];
+
+  /** Ticks checkboxes in the Sync settings. */
+  turnOn(engines: readonly string[]): void {
+    this.#turnedOn = engines;
+  }
 
   protected async runSync(only: readonly string[] | undefined): Promise<void> {
     const times = await this.readTimes();
@@ -136,6 +148,12 @@ export class SimulatedDesktop extends SimulatedDevice {
     if (!meta.isNew && !meta.isChanged) return;
     meta.modified = await this.putMeta(meta.content, meta.modified);
     Object.assign(meta, { isNew: false, isChanged: false });
+  }
+
+  override restart(): void {
+    this.#meta = undefined;
+    this.#metaTime = undefined;
+    this.#keys = undefined;
   }
 
   #reset(): void {
@@ -202,7 +220,9 @@ export class SimulatedDesktop extends SimulatedDevice {
 
   #adoptEnabledEngines({ isNew, content: { engines, declined } }: CachedMeta): void {
     if (isNew || engines === undefined) return;
-    const listed = ENGINES.filter((engine) => engine in engines && !declined.includes(engine));
+    const isOn = (engine: string) => engine in engines || this.#turnedOn.includes(engine);
+    const listed = ALL_ENGINES.filter((engine) => isOn(engine) && !declined.includes(engine));
+    this.#turnedOn = [];
     const isAlone = this.records.get('clients')?.size === 1;
     if (!isAlone || listed.length > 0 || declined.length > 0) this.enabled = listed;
   }

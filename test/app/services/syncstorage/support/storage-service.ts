@@ -85,7 +85,9 @@ export interface ProtocolService extends ReturnType<typeof serveStore> {
 }
 
 /** Opens a service on an empty database. */
-export type OpenService = (options?: Pick<ServiceOptions, 'quotaBytes' | 'lines' | 'waitClock'>) => Promise<ProtocolService>;
+export type OpenService = (
+  options?: Pick<ServiceOptions, 'quotaBytes' | 'lines' | 'waitClock'>,
+) => Promise<ProtocolService>;
 
 export function serveStore(store: RecordStore, clock: { ms: number }, options: ServiceOptions) {
   const { serviceCalls, lines, limits, otherNodeUrl, waitClock = createInstantClock() } = options;
