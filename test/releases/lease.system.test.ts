@@ -1,9 +1,10 @@
-/** The storage service of 0.7.0, which knows no leases, shares its databases with the current one. */
+/** The storage services of 0.7.0, which knows no leases, and of 0.8.0 share their databases with the current one. */
 
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { useMysqlRecords } from '../app/services/syncstorage/support/mysql-records.ts';
 import { type StorageProcess, startStorageProcess } from '../app/services/syncstorage/support/storage-process.ts';
+import type { SendRequest } from '../app/services/syncstorage/support/storage-service.ts';
 import { tempDir } from '../support/temp-dir.ts';
 import { fileOf, unpack } from './released.ts';
 
@@ -11,12 +12,12 @@ jest.setTimeout(120_000);
 
 const META = '/storage/meta/global';
 const UNFINISHED = { body: { payload: '{"syncID":"a","storageVersion":5}' } };
-const FINISHED = { body: { payload: '{"syncID":"a","storageVersion":5,"engines":{}}' } };
-const { settings } = useMysqlRecords();
+const FINISHED = { body: { payload: '{"syncID":"a","storageVersion":5,"engines":{"passwords":{}}}' } };
+const { settings, sql } = useMysqlRecords();
 
-function releasedProgram(): string {
+function releasedProgram(commit: string): string {
   const folder = tempDir();
-  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('0fb4384', archive), folder);
+  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf(commit, archive), folder);
   return join(folder, 'syncstorage.js');
 }
 
@@ -32,21 +33,47 @@ test('on SQLite, a lease survives a crash, and 0.7.0 finishes the sync after a r
   expect(await readAsOther(current)).toBe(503);
   await current.kill();
 
-  const released = await startStorageProcess({ SYNCSTORAGE_SQLITE_FILE: current.file }, releasedProgram());
+  const released = await startStorageProcess({ SYNCSTORAGE_SQLITE_FILE: current.file }, releasedProgram('0fb4384'));
   const finished = await holderOn(released)('PUT', META, FINISHED).finally(released.stop);
   expect(finished.status).toBe(200);
   await current.start();
   expect(await readAsOther(current)).toBe(200);
 });
 
-test('on MySQL, both releases serve one first sync', async () => {
-  await using cleanup = new AsyncDisposableStack();
+async function startBothOnMysql(cleanup: AsyncDisposableStack, commit: string) {
   const { MYSQL_URL, MYSQL_ROLE_SECRET } = settings();
   const environment = { SYNCSTORAGE_MYSQL_URL: MYSQL_URL, SYNCSTORAGE_MYSQL_ROLE_SECRET: MYSQL_ROLE_SECRET };
   const start = async (program?: string) =>
     cleanup.adopt(await startStorageProcess(environment, program), async ({ stop }) => void (await stop()));
-  const current = await start();
-  const released = await start(releasedProgram());
+  return { current: await start(), released: await start(releasedProgram(commit)) };
+}
+
+test("on MySQL, 0.8.0 and this release obey each other's leases and takeovers", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { current, released } = await startBothOnMysql(cleanup, '63506fa');
+  for (const [uid, one, other] of [
+    [2, current, released],
+    [3, released, current],
+  ] as const) {
+    const statusOf = async (service: StorageProcess, salt: string, ...request: Parameters<SendRequest>) =>
+      (await service.user(uid, { salt })(...request)).status;
+    await statusOf(one, 'former', 'PUT', META, UNFINISHED);
+    await statusOf(one, 'former', 'PUT', '/storage/clients/a', { body: {} });
+    expect(await statusOf(other, 'successor', 'GET', META)).toBe(503);
+    await sql(`update users set lease = json_set(lease, '$.holder.renewedAt', 0) where uid = ${uid}`);
+    expect(await statusOf(other, 'successor', 'PUT', META, UNFINISHED)).toBe(200);
+
+    const waiting = statusOf(current, 'third', 'GET', '/info/collections');
+    expect(await statusOf(one, 'successor', 'PUT', '/storage/passwords/a', { body: {} })).toBe(200);
+    expect([await statusOf(one, 'successor', 'PUT', META, FINISHED), await waiting]).toEqual([200, 200]);
+    expect(await statusOf(one, 'former', 'DELETE', '/storage/passwords')).toBe(503);
+    expect(await statusOf(released, 'third', 'DELETE', '/storage')).toBe(200);
+  }
+});
+
+test('on MySQL, 0.7.0 and this release serve one first sync', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { current, released } = await startBothOnMysql(cleanup, '0fb4384');
   await holderOn(current)('PUT', META, UNFINISHED);
   expect((await holderOn(released)('PUT', '/storage/passwords/a', { body: { payload: 'a' } })).status).toBe(200);
   expect(await readAsOther(current)).toBe(503);
