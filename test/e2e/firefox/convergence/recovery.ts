@@ -5,11 +5,13 @@ import { createAccountsClient } from '../../../../app/client/client.ts';
 import { waitForEmails } from '../../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { startFirefox, type TestFirefox } from '../../../../tools/rigs/firefox.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { FIREFOX_WAIT, signIn, signUp, syncs } from '../../../../tools/rigs/syncing-firefox.ts';
 import { eventually, until } from '../../../../tools/waiting.ts';
 import { dataOf } from '../../../app/services/syncstorage/support/firefox-data.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { fixedPorts } from '../../../support/ports.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import {
   enabledEngines,
   expireToken,
@@ -72,16 +74,19 @@ export async function startRecovery(cleanup: AsyncDisposableStack, cause: Cause,
   await signUp(accounts, ANA);
   const parameters = ['--accounts', accounts.accountsUrl, '--sign-up', 'open', ...(await fixedPorts()).options];
   const startSyncServer = async () => stopLater(await startBox({ parameters, isInMemory: true }));
-  const syncServer = cause === 'a move from another server' ? await startSyncServer() : accounts;
-  const openProfile = async () => {
+  let syncServer = cause === 'a move from another server' ? await startSyncServer() : accounts;
+  const openProfile = async (profileFolder: string) => {
     const preferences = { 'services.sync.tokenServerURI': syncServer.tokensUrl };
-    const firefox = stopLater(await startFirefox({ accountsUrl: accounts.accountsUrl, preferences }));
+    const firefox = stopLater(await startFirefox({ accountsUrl: accounts.accountsUrl, preferences, profileFolder }));
     await dataOf(firefox).syncOnlyOnRequest();
-    await signIn(firefox, ANA);
     return firefox;
   };
-  const browsers = [await openProfile(), await openProfile()] as const;
-  const [first, second] = browsers;
+  const firstProfile = tempDir(memoryTmpdir());
+  const first = await openProfile(firstProfile);
+  await signIn(first, ANA);
+  const second = await openProfile(tempDir(memoryTmpdir()));
+  await signIn(second, ANA);
+  const browsers = [first, second];
   if (cause === 'a first sign-in') {
     for (const firefox of browsers) await firefox.run(turnOff, declined);
   } else {
@@ -93,10 +98,17 @@ export async function startRecovery(cleanup: AsyncDisposableStack, cause: Cause,
   for (const [index, firefox] of browsers.entries()) await save(firefox, NAMES[index] ?? '');
   const replaceSyncServer = async () => {
     await syncServer.stop();
-    await startSyncServer();
+    syncServer = await startSyncServer();
   };
   await CAUSES[cause]({ accounts, browsers, replaceSyncServer });
-  return { first, second, engines };
+  return {
+    first,
+    second,
+    engines,
+    /** Opens the first profile again, after its Firefox has quit. */
+    reopenFirst: () => openProfile(firstProfile),
+    hasRequestWaited: () => syncServer.logs().includes('a request waits for a first sync'),
+  };
 }
 
 export type Recovery = Awaited<ReturnType<typeof startRecovery>>;
@@ -122,18 +134,36 @@ export async function syncWithPause(firefox: TestFirefox, request: string, inter
   await syncing;
 }
 
+/** Starts the second browser's sync while the first is paused before the request, and lets both finish. */
+export async function syncWithOverlap({ first, second, hasRequestWaited }: Recovery, request: string): Promise<void> {
+  let secondSync: Promise<void> | undefined;
+  await syncWithPause(first, request, () => {
+    secondSync = trySync(second);
+    return until('the second browser to wait', hasRequestWaited, FIREFOX_WAIT);
+  });
+  await secondSync;
+}
+
 export async function syncInTurn({ first, second }: Recovery): Promise<void> {
   for (let round = 0; round < 5; round += 1) for (const firefox of [first, second]) await trySync(firefox);
+}
+
+async function readState(firefox: TestFirefox) {
+  return {
+    passwords: (await dataOf(firefox).passwords(SITE)).toSorted(),
+    bookmarks: (await firefox.bookmarks()).flatMap(({ title, url }) => (url.startsWith(SITE) ? [title] : [])).sort(),
+    engines: await firefox.run(enabledEngines),
+  };
+}
+
+/** Expects that the second browser already has the first one's data and data types, without another sync. */
+export async function expectDelivery({ second, engines }: Recovery): Promise<void> {
+  expect(await readState(second)).toEqual({ passwords: NAMES, bookmarks: NAMES, engines });
 }
 
 export async function expectConvergence(recovery: Recovery): Promise<void> {
   const { first, second, engines } = recovery;
   await syncInTurn(recovery);
-  const readState = async (firefox: TestFirefox) => ({
-    passwords: (await dataOf(firefox).passwords(SITE)).toSorted(),
-    bookmarks: (await firefox.bookmarks()).flatMap(({ title, url }) => (url.startsWith(SITE) ? [title] : [])).sort(),
-    engines: await firefox.run(enabledEngines),
-  });
   const expected = { passwords: NAMES, bookmarks: NAMES, engines };
   expect([await readState(first), await readState(second)]).toEqual([expected, expected]);
 }

@@ -3,14 +3,26 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { describe, expect, jest, test } from '@jest/globals';
 import { hasFirefox } from '../../../../tools/rigs/firefox.ts';
+import { FIREFOX_WAIT } from '../../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../../tools/waiting.ts';
 import { dataOf } from '../../../app/services/syncstorage/support/firefox-data.ts';
-import { ALL_CAUSES, expectConvergence, startRecovery, syncInTurn, syncWithPause, trySync } from './recovery.ts';
-import { enabledEngines, expireToken, syncTabs, turnOff } from './sync-controls.ts';
+import {
+  ALL_CAUSES,
+  expectConvergence,
+  expectDelivery,
+  startRecovery,
+  syncInTurn,
+  syncWithOverlap,
+  syncWithPause,
+  trySync,
+} from './recovery.ts';
+import { enabledEngines, expireToken, isPaused, pauseBefore, syncTabs, turnOff } from './sync-controls.ts';
 
 jest.setTimeout(300_000);
 
 /** A little more than the time after which an idle holder loses the lease. */
-const LEASE_EXPIRY_MS = 62_000;
+const LEASE_EXPIRY_MS = 52_000;
+const SUCCESS = { login: 'success.login', sync: 'success.sync' };
 const ALL_BUT_TABS = ['prefs', 'passwords', 'bookmarks', 'addons', 'history'];
 
 /** Firefox deletes each collection just before it uploads to it. */
@@ -26,7 +38,8 @@ const POINTS = [
     test.each(POINTS)('if the second starts $point', async ({ request, declined }) => {
       await using cleanup = new AsyncDisposableStack();
       const recovery = await startRecovery(cleanup, cause, declined);
-      await syncWithPause(recovery.first, request, () => trySync(recovery.second));
+      await syncWithOverlap(recovery, request);
+      await expectDelivery(recovery);
       await expectConvergence(recovery);
     });
 
@@ -63,6 +76,52 @@ const POINTS = [
     await expectConvergence(recovery);
   });
 
+  test('if the second arrives before the keys, and outwaits the stalled first', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, 'a first sign-in');
+    await syncWithPause(recovery.first, 'PUT crypto/keys', async () => {
+      expect(await recovery.second.sync()).toMatchObject(SUCCESS);
+    });
+    await expectConvergence(recovery);
+  });
+
+  test('if the first syncs with History and Add-ons off, and the second comes after the lease', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, 'a deletion');
+    const { first, second } = recovery;
+    await first.run(turnOff, ['history', 'addons']);
+    await trySync(first);
+    const engines = await first.run(enabledEngines);
+    expect(engines).toEqual(['prefs', 'passwords', 'tabs', 'bookmarks']);
+    await wait(LEASE_EXPIRY_MS);
+    await trySync(second);
+    await expectDelivery({ ...recovery, engines });
+    await expectConvergence({ ...recovery, engines });
+  });
+
+  test('if the first restarts during its upload, and later turns two data types off', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const recovery = await startRecovery(cleanup, 'a first sign-in');
+    await recovery.first.run(pauseBefore, 'DELETE history');
+    const interrupted = recovery.first.sync().catch(() => undefined);
+    await until('the pause', () => recovery.first.run(isPaused), FIREFOX_WAIT);
+    await recovery.first.stop();
+    await interrupted;
+
+    const first = await recovery.reopenFirst();
+    expect(await first.sync()).toMatchObject(SUCCESS);
+    await trySync(first);
+    await first.run(expireToken);
+    for (const engine of ['addons', 'history']) {
+      await first.run(turnOff, [engine]);
+      expect(await first.sync()).toMatchObject(SUCCESS);
+    }
+    const remaining = { ...recovery, first, engines: ['prefs', 'passwords', 'tabs', 'bookmarks'] };
+    await trySync(recovery.second);
+    await expectDelivery(remaining);
+    await expectConvergence(remaining);
+  });
+
   test('a data type can be turned off after a takeover, with a renewed token', async () => {
     await using cleanup = new AsyncDisposableStack();
     const recovery = await startRecovery(cleanup, 'a deletion');
@@ -73,7 +132,7 @@ const POINTS = [
     await second.run(expireToken);
     await second.run(turnOff, ['prefs']);
     for (let count = 0; count < 2; count += 1) await trySync(second);
-    await expectConvergence({ first, second, engines: engines.filter((name) => name !== 'prefs') });
+    await expectConvergence({ ...recovery, engines: engines.filter((name) => name !== 'prefs') });
   });
 
   test('a user who syncs only tabs gets them', async () => {
