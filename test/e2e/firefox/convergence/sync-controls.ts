@@ -6,6 +6,7 @@ interface Engine {
 interface Weave {
   readonly Service: {
     readonly clusterURL: string | null;
+    readonly locked: boolean;
     readonly engineManager: { getEnabled(): readonly Engine[] };
     readonly identity: { readonly _token: { expiration: number } };
     sync(options: { why: string; engines: readonly string[] }): Promise<void>;
@@ -55,6 +56,10 @@ export function expireToken(): void {
 /** Firefox forgets the URL after a 401. */
 export function knowsStorageUrl(): boolean {
   return Boolean(ChromeUtils.importESModule('resource://services-sync/main.sys.mjs').Weave.Service.clusterURL);
+}
+
+export function isIdle(): boolean {
+  return !ChromeUtils.importESModule('resource://services-sync/main.sys.mjs').Weave.Service.locked;
 }
 
 /** Makes the call of Firefox View. */

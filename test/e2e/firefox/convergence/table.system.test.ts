@@ -16,7 +16,7 @@ import {
   syncWithPause,
   trySync,
 } from './recovery.ts';
-import { enabledEngines, expireToken, isPaused, pauseBefore, syncTabs, turnOff } from './sync-controls.ts';
+import { enabledEngines, expireToken, isIdle, isPaused, pauseBefore, syncTabs, turnOff } from './sync-controls.ts';
 
 jest.setTimeout(300_000);
 
@@ -109,6 +109,8 @@ const POINTS = [
     await interrupted;
 
     const first = await recovery.reopenFirst();
+    // Firefox usually syncs at its start, before the test can stop that.
+    await until('the end of that sync', () => first.run(isIdle), { ...FIREFOX_WAIT, timeoutMs: 2 * LEASE_EXPIRY_MS });
     expect(await first.sync()).toMatchObject(SUCCESS);
     await trySync(first);
     await first.run(expireToken);

@@ -57,7 +57,7 @@ interface ServiceOptions {
   readonly serviceCalls?: ServiceCalls;
   readonly limits?: { readonly connectionsMax: number; readonly bufferBytesMax: number };
   readonly clock?: { ms: number };
-  /** Times the wait for another device's first sync. @default - the wait times out at once, and `clock` stands still */
+  /** Times the wait for another device's first sync. @default - the wait times out at once, and `clock` is unchanged */
   readonly waitClock?: Clock;
   /** Receives the log lines. */
   readonly lines?: string[];
