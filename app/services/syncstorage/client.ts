@@ -10,6 +10,8 @@ export const STORAGE_CALLS = {
   usage: '/v1/usage',
   lastUpload: '/v1/last-upload',
   deletion: '/v1/deletion',
+  /** A route instead of a field, because older releases reject unknown fields. */
+  deletionByUser: '/v1/deletion-by-user',
   revocation: '/v1/revocation',
   tokenRevocation: '/v1/token-revocation',
   ownership: '/v1/ownership',
@@ -46,6 +48,8 @@ export const WRONG_NODE_STATUS = 409;
 /** Stored bytes per collection. */
 const usageResponse = z.object({ collections: userKeyed(z.string(), z.int().nonnegative()) });
 
+type Usage = Readonly<Record<string, number>>;
+
 /** A user's uid and assigned storage node. */
 export type StorageUser = z.infer<typeof storageUser>;
 
@@ -55,7 +59,7 @@ export type UidConflict = z.infer<typeof uidConflict>;
 /** Every method throws NeighbourUnavailable if the service does not respond. */
 export interface StorageClient {
   /** Returns the users' total bytes per collection, or undefined if any user belongs to another node. */
-  usage(users: readonly StorageUser[]): Promise<Readonly<Record<string, number>> | undefined>;
+  usage(users: readonly StorageUser[]): Promise<Usage | undefined>;
   /** Returns the time of the uid's newest record, in ms since the epoch. Null if there is none, or the node is too old to tell. */
   lastUpload(uid: number): Promise<number | null>;
   /**
@@ -63,6 +67,8 @@ export interface StorageClient {
    * @returns false, without deleting anything, if any user belongs to another node
    */
   deleteData(users: readonly StorageUser[]): Promise<boolean>;
+  /** The same for "Delete synced data", which a restore of an earlier backup does not undo. */
+  deleteDataByUser(users: readonly StorageUser[]): Promise<boolean>;
   /** Deletes what the node stores for a deleted account instead of a uid: the off switch of its password history. */
   forgetAccount(owner: string): Promise<void>;
   /**
@@ -82,10 +88,12 @@ export interface StorageClient {
 }
 
 export function createStorageClient(caller: ServiceCaller): StorageClient {
-  const call = async (path: string, users: readonly StorageUser[], before?: number) => {
+  const call = async (path: string, users: readonly StorageUser[], before?: number): Promise<Usage | undefined> => {
     // A late duplicate of a deletion could remove what the user has uploaded since.
-    const idempotent = path !== STORAGE_CALLS.deletion;
+    const idempotent = path !== STORAGE_CALLS.deletion && path !== STORAGE_CALLS.deletionByUser;
     const { statusCode, body } = await caller.call(path, { users, before }, { idempotent });
+    // An instance of an older release lacks the route.
+    if (statusCode === 404 && path === STORAGE_CALLS.deletionByUser) return call(STORAGE_CALLS.deletion, users);
     if (statusCode === WRONG_NODE_STATUS) return undefined;
     assertOk(path, statusCode);
     return usageResponse.parse(body).collections;
@@ -104,6 +112,7 @@ export function createStorageClient(caller: ServiceCaller): StorageClient {
     lastUpload: async (uid) =>
       lastUploadResponse.parse(await callIfSupported(STORAGE_CALLS.lastUpload, { uid })).uploadedAt,
     deleteData: async (users) => (await call(STORAGE_CALLS.deletion, users)) !== undefined,
+    deleteDataByUser: async (users) => (await call(STORAGE_CALLS.deletionByUser, users)) !== undefined,
     forgetAccount: async (owner) => void (await callIfSupported(STORAGE_CALLS.accountDeletion, { owner })),
     revoke: async (users) => (await call(STORAGE_CALLS.revocation, users)) !== undefined,
     revokeTokens: async (users, before) => (await call(STORAGE_CALLS.tokenRevocation, users, before)) !== undefined,

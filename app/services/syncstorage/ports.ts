@@ -228,8 +228,8 @@ export interface AdminOperations {
    * because restoring a backup advances those.
    */
   lastUploadOf(uid: number): Promise<number>;
-  /** Also erases the password history. */
-  deleteData(uid: number): Promise<void>;
+  /** Also erases the password history. `isByUser` marks "Delete synced data", which `picl-idp restore` does not undo. */
+  deleteData(uid: number, options?: { readonly isByUser?: boolean }): Promise<void>;
   /** Deletes what the password history still stores about an account that is now deleted, such as its off switch. */
   forgetAccount?(owner: string): Promise<void>;
   ownerOf(uid: number): Promise<string | null>;

@@ -111,6 +111,7 @@ describe.each([
   ['replicated dbwriter', '/v1/writer'],
   ['keysigner', '/v1/signatures'],
   ['storage service', '/v1/deletion'],
+  ['storage service', '/v1/deletion-by-user'],
 ] as const)('the %s', (name, knownUrl) => {
   async function expectFromEachRoute(changes: CallChanges, status: RegExp, error?: string): Promise<void> {
     const routes = targets[name].routes.filter((route) => !isPublic(route) && !isSyncApi(route));

@@ -117,7 +117,7 @@ export async function measureOnNode(client: StorageClient, users: AccountUsers):
 /** @returns false, without deleting anything, if a current user belongs to another node */
 export async function deleteOnNode(client: StorageClient, users: AccountUsers): Promise<boolean> {
   const { current, former } = await findOwnUsers(client, users);
-  if (current.length > 0 && !(await client.deleteData(current))) return false;
-  for (const user of former) await client.deleteData([user]);
+  if (current.length > 0 && !(await client.deleteDataByUser(current))) return false;
+  for (const user of former) await client.deleteDataByUser([user]);
   return true;
 }

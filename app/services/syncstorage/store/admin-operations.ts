@@ -4,6 +4,7 @@ import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
 import type { WriteLock } from '../../../storage/sqlite-write-lock.ts';
 import type { AdminOperations } from '../ports.ts';
 import type { Cleaner } from './cleaner.ts';
+import type { NoteDataDeletion } from './data-deletions.ts';
 import type { Flusher } from './flusher.ts';
 import type { StorageHealth } from './health.ts';
 import type { Leases } from './leases.ts';
@@ -26,6 +27,7 @@ interface Dependencies {
   readonly revoked: RevokedUsers;
   readonly owners: Owners;
   readonly leases: Leases;
+  readonly noteDataDeletion: NoteDataDeletion;
   /** Removes entries from the password history, to which triggers copy each replaced or deleted login. */
   readonly history: HistoryRemoval;
   readonly hasPasswordHistory: boolean;
@@ -52,11 +54,12 @@ export function createAdminOperations(deps: Dependencies): AdminOperations {
     lastUploadOf: async (uid) => reader.lastUpload(uid),
     ownerOf: async (uid) => owners.ownerOf(uid),
     uidsOf: async (owner) => owners.uidsOf(owner),
-    deleteData: (uid) =>
+    deleteData: (uid, { isByUser = false } = {}) =>
       writeDurably(uid, () => {
         // The password history is erased in the same transaction, because it would keep a copy of each deleted login.
         atomically(() => {
-          writer.deleteCollections(uid);
+          const deletedAt = writer.deleteCollections(uid);
+          if (isByUser) deps.noteDataDeletion(uid, deletedAt);
           history.erase(uid);
         });
         leases.remove(uid);

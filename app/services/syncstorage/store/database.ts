@@ -2,6 +2,7 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { prepareCommitStep } from './commits.ts';
+import { createDataDeletionsTable } from './data-deletions.ts';
 import { PASSWORD_HISTORY_TABLES } from './password-history/schema.ts';
 import { inTransaction } from './steps.ts';
 
@@ -112,6 +113,7 @@ export function openRecords(file: string, { finishesCommits = true } = {}): Data
       PRAGMA journal_size_limit = ${WAL_SIZE_LIMIT_BYTES}; PRAGMA cache_size = -${CACHE_KIB}`);
     migrate(database, file);
     database.exec(COMPATIBLE_TABLES);
+    createDataDeletionsTable(database);
     if (finishesCommits) finishCommits(database);
     return database;
   } catch (error) {

@@ -34,6 +34,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     lastUpload: async () => null,
     ownership: async () => ({ owned: [], foreignUids: [] }),
     takeConflicts: async () => [],
+    deleteDataByUser: () => Promise.reject(new Error('the sweeper does not act for a user')),
     forgetAccount: async () => undefined,
     revokeTokens: async () => true,
     revoke: noting('revoked'),

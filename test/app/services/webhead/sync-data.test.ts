@@ -114,6 +114,28 @@ test('measures Firefox and Thunderbird data together, and deletes both only with
   expect([firefox, thunderbird, stranger].map(collectionsOf)).toEqual([[], [], ['bookmarks']]);
 });
 
+test("a deletion is recorded for restores, also for the owner's former uid, but the cleanup's is not", async () => {
+  const current = store(firefoxUser, 10);
+  const former = store('former', 10);
+  const purged = store('purged', 10);
+  await createStorageClient(caller).deleteData([former, purged].map((uid) => ({ uid, node: NODE })));
+  for (const uid of [current, former])
+    storage.database.prepare('INSERT INTO owners VALUES (?, ?)').run(uid, firefoxUser.replace(/@.*/, ''));
+  await client.deleteSyncData({ email, password: PASSWORD });
+  const recorded = storage.database.prepare('SELECT uid FROM dataDeletions WHERE uid >= ?').all(current);
+  expect(recorded).toEqual([{ uid: current }, { uid: former }]);
+});
+
+test('a storage service of an older release still deletes the data', async () => {
+  const uid = store(firefoxUser, 10);
+  const older: ServiceCaller = {
+    ...caller,
+    call: (path, ...rest) => caller.call(path === '/v1/deletion-by-user' ? '/v1/unknown' : path, ...rest),
+  };
+  expect(await createStorageClient(older).deleteDataByUser([{ uid, node: NODE }])).toBe(true);
+  expect(collectionsOf(uid)).toEqual([]);
+});
+
 test('neither measures nor deletes if any data is on an external node', async () => {
   const firefox = store(firefoxUser, 10);
   users.set(firefoxUser.replace('@', ':thunderbird@'), { uid: 1, node: 'https://node.example.org' });
@@ -124,7 +146,7 @@ test('neither measures nor deletes if any data is on an external node', async ()
 
 test('the storage service accepts these calls only from a dbwriter', async () => {
   const stranger = callerWith('00'.repeat(32));
-  for (const path of ['/v1/usage', '/v1/deletion'])
+  for (const path of ['/v1/usage', '/v1/deletion', '/v1/deletion-by-user'])
     expect((await stranger.call(path, { users: [{ uid: 1, node: NODE }] })).statusCode).toBe(401);
   await stranger.close();
   const wrong = await caller.call('/v1/deletion', { users: ['1'] });
