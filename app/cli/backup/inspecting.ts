@@ -11,25 +11,35 @@ import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { checkAccountsDatabase, checkRecordsDatabase } from './database-checks.ts';
 import { checkpointDatabase, immutableUri } from './databases.ts';
 
-/** With external accounts, the database has only Sync users. A generation is the time of a password change. */
+/**
+ * With external accounts, the database has only Sync users. A generation is the time of a password change. A restore
+ * revokes all sessions, so revocations count only while a session is live.
+ */
 const ACCOUNTS_SUMMARY = `SELECT
   ifnull(
     nullif((SELECT count(*) FROM accounts WHERE deadAt IS NULL), 0),
     (SELECT count(DISTINCT email) FROM users WHERE nodeid <> 0)) AS users,
   (SELECT max(at) FROM (
     SELECT max(max(createdAt, generation, ifnull(lockedAt, 0), ifnull(deadAt, 0))) AS at FROM accounts
-    UNION ALL SELECT max(max(lastAccessAt, ifnull(deadAt, 0))) FROM sessions
+    UNION ALL SELECT max(lastAccessAt) FROM sessions
+    UNION ALL SELECT max(deadAt) FROM sessions HAVING count(deadAt) < count(*)
     UNION ALL SELECT max(at) FROM events
     UNION ALL SELECT max(created_at) FROM users)) AS writtenAt`;
-/** Sync timestamps are hundredths of a second. */
-const RECORDS_SUMMARY = `SELECT
-  (SELECT count(DISTINCT uid) FROM collections) AS users, (SELECT max(modified) * 10 FROM users) AS writtenAt`;
+/**
+ * A restore gives the user and all their collections one timestamp, which no client's write does. Until the next write,
+ * only the records outside `meta` and `crypto` have clients' times. Sync timestamps are hundredths of a second.
+ */
+const RECORDS_SUMMARY = `SELECT (SELECT count(DISTINCT uid) FROM collections) AS users, (SELECT 10 * max(iif(
+    (SELECT min(modified) FROM collections WHERE uid = users.uid) = users.modified,
+    (SELECT max((SELECT max(modified) FROM records WHERE collection = number))
+      FROM collections WHERE uid = users.uid AND name NOT IN ('meta', 'crypto')),
+    users.modified)) FROM users) AS writtenAt`;
 
 export interface DatabaseSummary {
   readonly file: string;
   /** Null if the database is unusable. */
   readonly users: number | null;
-  /** The latest time in the users' data. The file's own time would only show when it was copied. */
+  /** The time of the latest write by a client. The file's own time would only show when it was copied. */
   readonly lastWriteAt: string | null;
   /** Why a server could not use the database, or why it could not be inspected. */
   readonly problem: string | null;
