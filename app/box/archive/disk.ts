@@ -31,12 +31,14 @@ export async function checkFreeSpace(folder: string, bytes: number): Promise<voi
     );
 }
 
+export function isFullDiskError(error: unknown): boolean {
+  const { code, errcode, message } = Object(error) as Readonly<Record<string, unknown>>;
+  return code === 'ENOSPC' || errcode === SQLITE_FULL || /No space left|disk is full/.test(String(message));
+}
+
 /** Wraps a disk-full error in a clearer message. Returns other errors unchanged. */
 export function explainFullDisk(error: unknown, folder: string): unknown {
-  if (!(error instanceof Error)) return error;
-  const { code, errcode } = error as { code?: unknown; errcode?: unknown };
-  const isFull = code === 'ENOSPC' || errcode === SQLITE_FULL || /No space left|disk is full/.test(error.message);
-  return isFull
+  return isFullDiskError(error)
     ? new Error(`the disk of ${folder} is full; partial files were removed${tmpdirHint(folder)}`, { cause: error })
     : error;
 }

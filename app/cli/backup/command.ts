@@ -32,7 +32,7 @@ export function backupCommand(): Command {
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
-      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. A rescued copy of a database is installed unchanged.',
+      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. The present password history stays. A rescued copy of a database is installed unchanged.',
     )
     .argument(
       '<file>',
@@ -46,6 +46,7 @@ export function restoreCommand(): Command {
     .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
     .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
     .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
+    .option('--dry-run', 'print what would come from the backup, what would stay and what would be lost, and stop')
     .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
     .option(
       '--yes',

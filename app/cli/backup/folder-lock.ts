@@ -1,18 +1,50 @@
 /** Locks the data folder of a box, so that no box runs on it during a restore. */
 
-import { existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PLAIN_FOLDERS } from '../../box/archive/manifest.ts';
 import { ACCOUNTS_FILE, DATABASES, isLink, LOCKS, realPathOf, refuseBrokenLink } from '../../box/data-folder/layout.ts';
 import { findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
+import { completeRestore, discardStaging, isRestoreInterrupted } from '../../box/data-folder/replacing.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 
-/** Creates the data folder if it is missing, and holds its locks while `step` runs. */
-export async function withLockedFolder<Value>(folder: string, step: () => Promise<Value>): Promise<Value> {
+interface LockOptions {
+  readonly folder: string;
+  readonly dryRun?: boolean | undefined;
+}
+
+/**
+ * Creates the data folder if it is missing, and holds its locks while `step` runs. An earlier restore that was interrupted
+ * after its commit is completed first, and `step` gets the folders that hold the files which that one replaced.
+ * A dry run fails at such a restore instead, and removes a data folder that it has created.
+ */
+export async function withLockedFolder<Value>(
+  { folder, dryRun }: LockOptions,
+  step: (replacedEarlier: readonly string[]) => Promise<Value>,
+): Promise<Value> {
   refuseMissingVolumes(folder);
+  const newFolders = listMissingFolders(folder);
   makeFolder(folder, findServiceOwner(folder));
   const unlock = lockFolder(folder);
-  return step().finally(unlock);
+  try {
+    if (!dryRun) return await step(completeRestore(folder));
+    if (isRestoreInterrupted(folder))
+      throw new Error(
+        `${folder} has an interrupted restore, which a dry run does not complete: start the server, which does, and stop it again`,
+      );
+    discardStaging(folder);
+    return await step([]);
+  } finally {
+    const isTemporary = dryRun === true && newFolders.length > 0;
+    if (isTemporary) for (const name of LOCKS) rmSync(join(folder, `${name}.writer`), { force: true });
+    unlock();
+    if (isTemporary) for (const path of newFolders) rmdirSync(path);
+  }
+}
+
+/** @returns the folder and its parents, as far as they are missing */
+function listMissingFolders(path: string): readonly string[] {
+  return existsSync(path) ? [] : [path, ...listMissingFolders(dirname(path))];
 }
 
 /**
@@ -55,7 +87,21 @@ function lockFolder(folder: string): () => void {
   } catch (cause) {
     unlock();
     if (cause instanceof LockHeld) throw new Error(`a box is running on ${folder}: stop it first`, { cause });
-    throw new Error(`${folder} cannot be locked: run this as the service's user or with sudo`, { cause });
+    // SQLite reports a file that it cannot create in the same way, whatever the reason.
+    const paths = [folder, ...lockNames.map((name) => join(folder, `${name}.writer`))];
+    const fix = paths.some(isDenied)
+      ? "run this as the service's user or with sudo"
+      : 'check that its disk is writable, is not full and supports file locks';
+    throw new Error(`${folder} cannot be locked: ${fix}`, { cause });
   }
   return unlock;
+}
+
+function isDenied(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK | constants.W_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
 }

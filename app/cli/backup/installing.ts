@@ -5,16 +5,29 @@ import { join } from 'node:path';
 import { checkFreeSpace } from '../../box/archive/disk.ts';
 import { isBackupRecorded } from '../../box/archive/listing.ts';
 import { ACCOUNTS_NOT_KEPT, type BackupManifest, isOfLocalAccounts } from '../../box/archive/manifest.ts';
-import { ACCOUNTS_FILE, DATABASES, replacementMethod } from '../../box/data-folder/layout.ts';
+import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf, replacementMethod } from '../../box/data-folder/layout.ts';
 import { replaceData } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
+import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { askYesNo } from '../ask.ts';
 import type { Output } from '../options.ts';
 import { isUsableStore } from './accounts.ts';
 import { checkDatabases } from './database-checks.ts';
 import { checkpointDatabase } from './databases.ts';
+import { formatPlan, type PlanSummary, summarizePlan } from './plan-report.ts';
+import { type PresentRecords, withPresentRecords } from './present-records.ts';
+import { applyRecordsPlan, planRecords } from './records.ts';
 import { type BackupDescription, describeBackup, describeServer, type RestoreResult } from './restore-report.ts';
-import { type PasswordOptions, stagePasswords } from './saved-passwords.ts';
+import {
+  askToKeep,
+  choosePasswords,
+  countNewerPasswords,
+  notCompared,
+  PASSWORDS_NOT_KEPT,
+  type PasswordOptions,
+  type PasswordResult,
+  passwordResult,
+} from './saved-passwords.ts';
 import { countUsers, isSameServer, readServerId, readServerUrl } from './server.ts';
 import { prepareStaging } from './staging.ts';
 
@@ -26,6 +39,8 @@ export interface RestoreOptions extends PasswordOptions {
   readonly mysql?: string | undefined;
   /** Fails instead of installing the backup's accounts. */
   readonly keepAccounts?: boolean | undefined;
+  /** Stops after the plan, and asks nothing. */
+  readonly dryRun?: boolean | undefined;
 }
 
 export interface RestoreContext extends RestoreOptions {
@@ -47,31 +62,41 @@ export interface UnpackedBackup {
 /** Replaces the data folder's files with the staged ones. The caller has locked the folder. */
 export async function install(unpacked: UnpackedBackup, context: RestoreContext): Promise<RestoreResult> {
   const { staging, manifest } = unpacked;
-  const { folder, mysql, keepAccounts } = context;
+  const { folder, mysql, keepAccounts, dryRun = false } = context;
   await checkDatabases(staging);
   const description = await readDescription(unpacked);
-  announce(description, context);
+  announce(describeBackup(description), context);
 
   // 1. Compare the data folder with the backup. A folder that lists the backup's id is at least as new as the backup.
   // A folder that was replaced with an older copy does not list it.
-  for (const name of DATABASES) await checkpointDatabase(join(folder, name));
+  if (!dryRun) for (const name of DATABASES) await checkpointDatabase(join(folder, name));
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
 
-  // 2. Reduce the staged files to those that must be installed, and ask the operator where needed.
+  // 2. Reduce the staged files to those that must be installed, print the plan, and ask the operator where needed.
   const stagingOptions = { folder, manifest, mysql, isFolderNewer, isAnotherServer };
-  const { passwordSource, ...prepared } = await prepareStaging(staging, stagingOptions);
+  const { assignedUids, ...prepared } = await prepareStaging(staging, stagingOptions);
+  const keepsAccounts = prepared.accounts === 'kept';
+  if (!keepsAccounts && keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
   const warnings = [...prepared.warnings];
-  if (prepared.accounts === 'restored') {
-    if (keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
-    if (isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
+  const review = async (plan: PlanSummary | undefined) => {
+    announce(formatPlan(prepared.accounts, plan), context);
+    if (!keepsAccounts && isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
+  };
+  let records: StagedRecords;
+  if (assignedUids === undefined) {
+    await review(undefined);
+    records = { ...notCompared('no-sync-data', context), plan: null };
+  } else {
+    const options = { staging, isFolderNewer, keepsAccounts, assignedUids, review };
+    const step = (present: PresentRecords) => stageRecords(present, options, context);
+    records = await withPresentRecords({ folder, staging, isAnotherServer, mayMigrate: !dryRun }, step);
   }
-  const passwords = await stagePasswords(passwordSource, context);
-  warnings.push(...passwords.warnings);
+  warnings.push(...records.warnings);
 
   // 3. Commit. The `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
   await checkSpaceForMounted(folder, staging);
-  const foldersWithReplacedFiles = replaceData(folder, staging);
+  const foldersWithReplacedFiles = dryRun ? [] : replaceData(folder, staging);
 
   // A box saves a "rescued copy" of a database that is deleted while in use, and refuses to start until the operator
   // restores the copy or sets it aside. The copy is usually newer than any backup, so this restore leaves it and warns.
@@ -81,11 +106,56 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
     folder,
     ...description,
     ...prepared,
-    savedPasswords: passwords.savedPasswords,
+    usersWithDeletedData: records.plan?.groups.deletedData?.count ?? 0,
+    savedPasswords: records.savedPasswords,
+    plan: records.plan,
+    dryRun,
     warnings,
     replaced: foldersWithReplacedFiles,
     hasLocalAccounts: isOfLocalAccounts(manifest),
   };
+}
+
+interface RecordsOptions {
+  readonly staging: string;
+  readonly isFolderNewer: boolean;
+  readonly keepsAccounts: boolean;
+  readonly assignedUids: readonly number[];
+  /** Shows the plan. @throws Error if the operator rejects it */
+  readonly review: (plan: PlanSummary) => Promise<void>;
+}
+
+interface StagedRecords extends PasswordResult {
+  readonly plan: PlanSummary | null;
+}
+
+/** Plans the restore of the Sync records, and carries the plan out on the staged database. */
+async function stageRecords(
+  present: PresentRecords,
+  { staging, review, ...options }: RecordsOptions,
+  context: RestoreContext,
+): Promise<StagedRecords> {
+  const { folder, keepPasswords, dryRun = false } = context;
+  const { isFolderNewer, keepsAccounts } = options;
+  const state = isFolderNewer || present.state === 'missing' ? present.state : 'not-listed';
+  if (state === 'damaged' && keepPasswords === true) throw new Error(PASSWORDS_NOT_KEPT);
+  const restore = { ...options, file: realPathOf(join(staging, RECORDS_FILE)), present, now: toSyncTime(Date.now()) };
+  const users = planRecords(restore);
+  const newer = countNewerPasswords(users);
+  const plan = await summarizePlan(users, {
+    present: state,
+    passwords: choosePasswords(newer, context),
+    accountFolders: keepsAccounts ? [folder] : [staging, folder],
+    namesAll: dryRun,
+  });
+  await review(plan);
+  const passwords = plan.passwords === 'ask' && !dryRun ? await askToKeep(newer) : plan.passwords;
+  if (!dryRun) applyRecordsPlan(restore, { users, keepsPasswords: passwords === 'keep' });
+  const isCompared = state === 'intact' || state === 'salvaged';
+  const result = isCompared
+    ? passwordResult(newer, passwords, context)
+    : notCompared(isFolderNewer ? 'unreadable' : 'not-listed', context);
+  return { ...result, plan: { ...plan, passwords } };
 }
 
 /** Takes the server id and the number of users from the staged files, because older manifests lack them. */
@@ -100,26 +170,26 @@ async function readDescription({ file, staging, manifest }: UnpackedBackup): Pro
 }
 
 /**
- * Prints which backup is about to be restored. With `--json`, stdout is reserved for the result, so this goes to
+ * Prints what is about to be restored. With `--json`, stdout is reserved for the result, so this goes to
  * stderr. A script that has named the archive itself gets nothing, because it may expect stderr to be empty.
  */
-function announce(description: BackupDescription, { json, choosesArchive, output }: RestoreContext): void {
-  if (!json) output.log(describeBackup(description));
-  else if (choosesArchive || process.stdin.isTTY) output.error(describeBackup(description));
+function announce(text: string, { json, choosesArchive, output }: RestoreContext): void {
+  if (!json) output.log(text);
+  else if (choosesArchive || process.stdin.isTTY) output.error(text);
 }
 
 /**
  * Asks before another server's backup replaces the folder's users. Scripts have no terminal, and get only a warning.
  * @returns the warning, if the folder has users
  */
-async function confirmReplacement({ folder, yes }: RestoreContext): Promise<readonly string[]> {
+async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Promise<readonly string[]> {
   const accountsFile = join(folder, ACCOUNTS_FILE);
   if (!existsSync(accountsFile)) return [];
   const users = (await isUsableStore(accountsFile)) ? await countUsers(folder) : 'unknown';
   if (users === 0) return [];
   const server = describeServer({ serverId: await readServerId(folder), serverUrl: await readServerUrl(folder) });
   const owner = `another server: ${server}; users: ${users}`;
-  const mustAsk = process.stdin.isTTY && yes !== true;
+  const mustAsk = process.stdin.isTTY && yes !== true && dryRun !== true;
   if (mustAsk && !(await askYesNo(`${folder} belongs to ${owner}. Replace its users and their data?`)))
     throw new Error('nothing was restored');
   return [`Warning: ${folder} belonged to ${owner}. Its users and their data were replaced.`];

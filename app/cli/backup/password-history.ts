@@ -1,12 +1,131 @@
-/** Erases the password history of a database that `restore` installs after the server may have run without it. */
+/**
+ * Gives a database that `restore` installs the present password history. Its own history may hold versions that users have
+ * erased since, whereas the present one reflects every erasure. In the SQL, `main` is the database to install.
+ */
 
 import { DatabaseSync } from 'node:sqlite';
-import { inTransaction } from '../../services/syncstorage/store/database.ts';
+import { RECORD_OVERHEAD_BYTES } from '../../services/syncstorage/rules.ts';
+import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
 import {
   ERASE_ALL_HISTORIES,
   PASSWORD_HISTORY_TABLES,
+  ROLLBACK_TRIGGERS,
 } from '../../services/syncstorage/store/password-history/schema.ts';
 import { readColumn, readWithLog } from './inspecting.ts';
+import type { UserFacts } from './user-plan.ts';
+
+/** As when the storage service records keys. */
+const KEYS_BYTES_MAX = 8192;
+
+/**
+ * Lists the uids that have a history in the attached database `present`.
+ * @param isPresentNewer whether `present` is known to be at least as new as `main`
+ */
+export function listPresentHistories(
+  database: DatabaseSync,
+  isPresentNewer: boolean,
+): ReadonlyMap<number, UserFacts['history']> {
+  const rows = database.prepare(LIST_HISTORIES).all(Number(isPresentNewer));
+  return new Map(rows.map(({ uid, isValid }) => [Number(uid), isValid === 1 ? 'valid' : 'outdated']));
+}
+
+/** A history is valid if `main` has no other owner for its uid, and no later erasure or off switch. */
+const LIST_HISTORIES = `SELECT uid,
+    presentOwner.owner = ifnull(mainOwner.owner, iif(?1, presentOwner.owner, NULL))
+      AND coalesce(presentAccount.isEnabled, mainAccount.isEnabled, 1)
+      AND (?1 OR ifnull(mainAccount.erasedAt, 0) <= ifnull(presentAccount.erasedAt, 0)) AS isValid
+  FROM present.passwordHistories AS source
+  LEFT JOIN present.owners AS presentOwner USING (uid) LEFT JOIN main.owners AS mainOwner USING (uid)
+  LEFT JOIN present.passwordHistoryAccounts AS presentAccount ON presentAccount.owner = presentOwner.owner
+  LEFT JOIN main.passwordHistoryAccounts AS mainAccount ON mainAccount.owner = presentOwner.owner
+  WHERE uid IS NOT NULL AND uid NOT IN (SELECT uid FROM present.passwordHistoryGaps WHERE mustErase)`;
+
+interface CarryOptions {
+  /** The users who keep their history. */
+  readonly uids: readonly number[];
+  readonly isPresentNewer: boolean;
+  /** Hundredths of a second since the epoch. */
+  readonly now: number;
+}
+
+/**
+ * Copies histories, settings and off switches from the attached database `present`. Call it after `ERASE_ALL_HISTORIES`,
+ * and after all other changes, which the rollback triggers would take for those of an older release.
+ */
+export function carryHistories(database: DatabaseSync, { uids, isPresentNewer, now }: CarryOptions): void {
+  database.prepare(COPY_SWITCHES).run(Number(isPresentNewer));
+  if (database.prepare('SELECT 1 FROM present.passwordHistorySettings').get() === undefined) return;
+  // The versions' times are readings of this clock.
+  if (database.prepare("SELECT 1 FROM present.sqlite_schema WHERE name = 'passwordHistoryClock'").get() !== undefined)
+    database.exec(COPY_CLOCK);
+  database.prepare(COPY_HISTORIES).run(JSON.stringify(uids));
+  database.exec(COPY_VERSIONS);
+  database.prepare(ADD_REPLACED_KEYS).run(now);
+  database.exec(`${COUNT_BYTES}; ${ROLLBACK_TRIGGERS}`);
+}
+
+const COPY_SWITCHES = `INSERT INTO main.passwordHistoryAccounts SELECT * FROM present.passwordHistoryAccounts WHERE true
+  ON CONFLICT (owner) DO UPDATE SET isEnabled = excluded.isEnabled, erasedAt = max(erasedAt, excluded.erasedAt)
+  WHERE ?1 OR NOT excluded.isEnabled OR excluded.erasedAt >= erasedAt`;
+const COPY_CLOCK = `DELETE FROM main.passwordHistoryClock;
+  INSERT INTO main.passwordHistoryClock SELECT * FROM present.passwordHistoryClock`;
+const COPY_HISTORIES = `INSERT INTO main.passwordHistories
+  SELECT * FROM present.passwordHistories WHERE uid IN (SELECT value FROM json_each(?))`;
+const IS_CARRIED = 'history IN (SELECT number FROM main.passwordHistories)';
+const INSERT_VERSION =
+  'INSERT INTO main.passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)';
+const VERSION_BYTES = `octet_length(payload) + ${RECORD_OVERHEAD_BYTES}`;
+const IS_KEYS = `name = 'crypto' AND id = 'keys' AND octet_length(payload) BETWEEN 1 AND ${KEYS_BYTES_MAX}`;
+/**
+ * The records of a wiped collection become versions only as the cleaner removes them, so the rest of them do so here. If
+ * an older release's cleaner has removed them, the history is complete only from the next start.
+ */
+const COPY_VERSIONS = `
+  INSERT INTO main.passwordHistorySettings SELECT * FROM present.passwordHistorySettings;
+  UPDATE main.passwordHistorySettings SET recordingSince = NULL WHERE EXISTS (SELECT 1 FROM present.passwordHistoryGaps)
+    OR EXISTS (SELECT 1 FROM present.passwordHistoryWipes WHERE number NOT IN (SELECT number FROM present.deletedCollections));
+  INSERT INTO main.passwordHistoryKeyIds
+    SELECT * FROM present.passwordHistoryKeyIds WHERE uid IN (SELECT uid FROM main.passwordHistories);
+  INSERT INTO main.passwordVersions SELECT * FROM present.passwordVersions WHERE ${IS_CARRIED} ORDER BY rowid;
+  ${INSERT_VERSION} SELECT history, name = 'crypto', id, modified, replacedAt, savedAt, ${VERSION_BYTES}, payload
+    FROM present.passwordHistoryWipes CROSS JOIN present.records ON collection = number
+    WHERE ${IS_CARRIED} AND expires IS NULL AND ((name = 'passwords' AND payload <> '') OR (${IS_KEYS}))`;
+/** Versions may need the present keys, which the restore replaces. They expire with the newest version. */
+const ADD_REPLACED_KEYS = `${INSERT_VERSION}
+  SELECT histories.number, 1, id, record.modified, max(?, users.modified + 1), savedAt, ${VERSION_BYTES}, payload
+  FROM (SELECT history, max(savedAt) AS savedAt FROM main.passwordVersions GROUP BY history)
+  JOIN main.passwordHistories AS histories ON histories.number = history JOIN present.users AS users USING (uid)
+  JOIN present.collections AS source USING (uid) JOIN present.records AS record ON record.collection = source.number
+  WHERE ${IS_KEYS} AND NOT EXISTS (
+    SELECT 1 FROM main.collections JOIN main.records AS restored ON collection = number
+    WHERE uid = histories.uid AND name = 'crypto' AND id = 'keys' AND restored.payload = record.payload)`;
+const COUNT_BYTES = `UPDATE main.passwordHistories SET bytes = (
+  SELECT ifnull(sum(version.bytes), 0) FROM main.passwordVersions AS version WHERE history = number AND isKeys = 0)`;
+
+/** The numbers of users who keep their present history, and who lose it. */
+export type CarriedHistories = Readonly<Record<'kept' | 'lost', number>>;
+
+/**
+ * Gives the staged copy of a single database the present history. Call {@link erasePasswordHistory} first.
+ * @param presentUri an intact database
+ * @returns undefined, without touching the copy, if the present database has no history
+ */
+export function carryHistoriesIntoCopy(copy: string, presentUri: string, now: number): CarriedHistories | undefined {
+  {
+    using present = new DatabaseSync(presentUri, { readOnly: true });
+    if (present.prepare('SELECT 1 FROM passwordHistorySettings').get() === undefined) return undefined;
+  }
+  using database = openRecords(copy, { finishesCommits: false });
+  database.prepare('ATTACH ? AS present').run(presentUri);
+  return inTransaction(database, () => {
+    // The accounts stay, so a uid that the copy does not know yet still has its present owner.
+    database.exec('INSERT OR IGNORE INTO main.owners SELECT * FROM present.owners');
+    const histories = listPresentHistories(database, false);
+    const uids = [...histories.keys()].filter((uid) => histories.get(uid) === 'valid');
+    carryHistories(database, { uids, isPresentNewer: false, now });
+    return { kept: uids.length, lost: histories.size - uids.length };
+  });
+}
 
 /**
  * Returns the owners who have turned their history off. After a crash, the latest switches are in the write-ahead log.

@@ -2,6 +2,7 @@
 
 import type { BackupManifest } from '../../box/archive/manifest.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import type { PlanSummary } from './plan-report.ts';
 import { describePasswords, type SavedPasswords } from './saved-passwords.ts';
 import type { PreparedRestore } from './staging.ts';
 
@@ -26,7 +27,12 @@ export function describeBackup(backup: BackupDescription): string {
 export interface RestoreResult extends PreparedRestore, BackupDescription {
   readonly folder: string;
   readonly hasLocalAccounts: boolean;
+  /** The number of users whose Sync data is not restored because they deleted it after the backup. */
+  readonly usersWithDeletedData: number;
   readonly savedPasswords: SavedPasswords;
+  /** Null if no Sync data is changed. */
+  readonly plan: PlanSummary | null;
+  readonly dryRun: boolean;
   /** The folders that hold the replaced files. */
   readonly replaced: readonly string[];
 }
@@ -39,6 +45,7 @@ export function formatReport({
   ...prepared
 }: RestoreResult): readonly string[] {
   const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData, savedPasswords } = prepared;
+  if (prepared.dryRun) return formatDryRun(warnings);
   const keptNote = hasLocalAccounts ? 'accounts, account passwords and sessions' : 'users';
   const restoredNote = hasLocalAccounts
     ? 'All users must sign in again.'
@@ -63,6 +70,11 @@ export function formatReport({
     ...describePasswords(savedPasswords),
     ...replaced.map(describeReplaced),
   ];
+}
+
+export function formatDryRun(warnings: readonly string[]): readonly string[] {
+  const result = 'This was a dry run: nothing was changed.';
+  return warnings.length === 0 ? [result] : ['Without --dry-run, the command would end with:', ...warnings, result];
 }
 
 export function describeReplaced(folder: string): string {

@@ -1,7 +1,7 @@
 /**
  * Implements `picl-idp restore` for a single database: a rescued copy, or one that an earlier restore has replaced.
  * Unlike a backup, such a file keeps its sessions and sync ids, because clients have seen nothing newer. Only an outdated
- * password history is erased.
+ * password history is replaced with the present one.
  */
 
 import { constants, copyFileSync, existsSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -16,17 +16,12 @@ import {
   SIDE_FILE_SUFFIXES,
 } from '../../box/data-folder/layout.ts';
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
-import {
-  completeRestore,
-  discardStaging,
-  newReplacedFolderName,
-  replaceData,
-  startStaging,
-} from '../../box/data-folder/replacing.ts';
+import { discardStaging, newReplacedFolderName, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
 import { flushToDiskSync } from '../../platform/atomic-file.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import {
   findRescuedCopies,
@@ -44,8 +39,15 @@ import { withLockedFolder } from './folder-lock.ts';
 import { copyDatabase, type DatabaseSummary, hasLog, inspectDatabase, isOtherServersRecords } from './inspecting.ts';
 import { checkSpaceForMounted } from './installing.ts';
 import { readFolderKeyring } from './keyrings.ts';
-import { erasePasswordHistory, readOffSwitches } from './password-history.ts';
-import { describeReplaced } from './restore-report.ts';
+import {
+  type CarriedHistories,
+  carryHistoriesIntoCopy,
+  erasePasswordHistory,
+  readOffSwitches,
+} from './password-history.ts';
+import { withPresentRecords } from './present-records.ts';
+import { describeReplaced, formatDryRun } from './restore-report.ts';
+import { countOf } from './saved-passwords.ts';
 import { KEYRING } from './secret-files.ts';
 
 const REPLACED_FOLDER_PATTERN = /before-restore-\d+$/;
@@ -55,6 +57,7 @@ interface CopyOptions {
   readonly json: boolean;
   readonly yes?: boolean | undefined;
   readonly setAside?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
 }
 
 interface Choice {
@@ -75,6 +78,8 @@ interface Outcome {
   readonly warning?: string | undefined;
 }
 
+const UNCHANGED: Outcome = { setAside: null, replaced: null };
+
 export function isDatabaseCopy(path: string): boolean {
   const isReplaced = DATABASES.includes(basename(path)) && REPLACED_FOLDER_PATTERN.test(dirname(resolve(path)));
   return isReplaced || parseCopyPath(path) !== undefined;
@@ -85,30 +90,33 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
   process.umask(0o077);
   const folder = resolve(options.data);
   const file = resolve(path);
+  const { dryRun = false } = options;
   if (!existsSync(file)) throw new Error(`${file} does not exist: start the server, which names each rescued copy`);
   if (!existsSync(folder)) throw new Error(`${folder} does not exist: specify the data folder with --data`);
   const decide = async () => {
     const staging = startStaging(folder);
     const choice = await compare(file, { folder, staging });
-    if (options.json) output.error(formatSides(choice));
-    else output.log(formatSides(choice));
-    const confirm = async (question: string) => {
+    const announce = (text: string) => (options.json ? output.error(text) : output.log(text));
+    announce(formatSides(choice));
+    const confirm: Confirm = async (question, consequence) => {
+      if (consequence !== undefined) announce(consequence);
+      if (dryRun) return false;
       if (process.stdin.isTTY && options.yes !== true && !(await askYesNo(question)))
         throw new Error('nothing was changed');
+      return true;
     };
     const outcome = options.setAside ? await setCopyAside(choice, confirm) : await install(choice, staging, confirm);
     return { ...choice, ...outcome };
   };
-  const result = await withLockedFolder(folder, () => {
-    completeRestore(folder);
-    return withCleanup(() => discardStaging(folder), decide);
-  }).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
-  const { refusal } = adviseOnCopies(folder);
+  const result = await withLockedFolder({ folder, dryRun }, () =>
+    withCleanup(() => discardStaging(folder), decide),
+  ).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
+  const refusal = dryRun ? undefined : adviseOnCopies(folder).refusal;
   const warnings = [result.warning, refusal].filter((warning) => warning !== undefined);
   const { name, copy, present, setAside, replaced } = result;
   if (options.json)
-    output.log(JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings }));
-  else for (const line of [...formatOutcome(result), ...warnings]) output.log(line);
+    output.log(JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings, dryRun }));
+  else for (const line of dryRun ? formatDryRun([]) : [...formatOutcome(result), ...warnings]) output.log(line);
 }
 
 async function compare(file: string, { folder, staging }: Record<'folder' | 'staging', string>): Promise<Choice> {
@@ -127,14 +135,15 @@ async function compare(file: string, { folder, staging }: Record<'folder' | 'sta
   return { folder, name, copy, present, reported: found?.state === 'set-aside' ? undefined : found };
 }
 
-type Confirm = (question: string) => Promise<void>;
+/** Prints the consequence, and asks. @returns false in a dry run. @throws Error if the operator declines */
+type Confirm = (question: string, consequence?: string) => Promise<boolean>;
 
 async function setCopyAside({ folder, name, copy, reported }: Choice, confirm: Confirm): Promise<Outcome> {
   if (reported === undefined)
     throw new Error(`${copy.file} need not be set aside, because a server on ${folder} ignores it: check --data`);
   const target = setAsidePath(reported);
   if (existsSync(target)) throw new Error(`${target} exists and will not be overwritten: move it to another folder`);
-  await confirm('Set the copy aside, and keep the present database?');
+  if (!(await confirm('Set the copy aside, and keep the present database?'))) return UNCHANGED;
   const warning = reported.state === 'pending' ? await keepUntouchedCopy(folder, name) : undefined;
   renameSync(reported.path, target);
   flushToDiskSync(dirname(target));
@@ -187,8 +196,10 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
   const obstacle =
     name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : findRecordsObstacle(folder, staged);
   if (obstacle !== undefined) throw refusal(obstacle);
-  await confirm('Move the present database aside, and install the copy?');
-  const isHistoryErased = isHistoryOutdated && erasePasswordHistory(staged, offSwitches);
+  const hadHistory = isHistoryOutdated && erasePasswordHistory(staged, offSwitches);
+  const carried = isHistoryOutdated ? await carryPresentHistories(folder, staging) : undefined;
+  const consequence = describeHistory(carried, hadHistory);
+  if (!(await confirm('Move the present database aside, and install the copy?', consequence))) return UNCHANGED;
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
@@ -197,7 +208,28 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
     flushToDiskSync(dirname(reported.path));
   }
   const warning = 'Its password history was erased, because it could bring back versions that users have erased since.';
-  return { setAside: null, replaced, warning: isHistoryErased ? warning : undefined };
+  return { setAside: null, replaced, warning: hadHistory && carried === undefined ? warning : undefined };
+}
+
+/** @returns undefined if the present database has no history that can be read */
+async function carryPresentHistories(folder: string, staging: string): Promise<CarriedHistories | undefined> {
+  const staged = realPathOf(join(staging, RECORDS_FILE));
+  let isOpened = false;
+  return withPresentRecords({ folder, staging, mayMigrate: false }, (present) => {
+    isOpened = true;
+    return present.state === 'intact' ? carryHistoriesIntoCopy(staged, present.uri, toSyncTime(Date.now())) : undefined;
+  }).catch((error: unknown) => {
+    // A database that cannot be read or copied must not prevent its replacement.
+    if (isOpened) throw error;
+    return undefined;
+  });
+}
+
+function describeHistory(carried: CarriedHistories | undefined, hadHistory: boolean): string | undefined {
+  if (carried === undefined)
+    return hadHistory ? "The copy's password history is erased, and no present one can take its place." : undefined;
+  const lost = carried.lost === 0 ? '' : ` That of ${countOf(carried.lost, 'user')} is LOST.`;
+  return `The present password history of ${countOf(carried.kept, 'user')} stays, in place of the copy's.${lost}`;
 }
 
 /** @returns why the server could not use these accounts in this folder */

@@ -10,7 +10,7 @@ import { explainFullDisk } from '../../box/archive/disk.ts';
 import { type BackupManifest, BackupRefused } from '../../box/archive/manifest.ts';
 import { ACCOUNTS_FILE } from '../../box/data-folder/layout.ts';
 import { findServiceOwner } from '../../box/data-folder/ownership.ts';
-import { completeRestore, discardStaging, startStaging } from '../../box/data-folder/replacing.ts';
+import { discardStaging, startStaging } from '../../box/data-folder/replacing.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
@@ -61,10 +61,7 @@ async function lockAndRestore(path: string, context: RestoreContext): Promise<Re
   // a directory can be chosen only under the lock, because the candidates are unpacked in the data folder.
   let source = choosesArchive ? undefined : await openSource(path);
   try {
-    return await withLockedFolder(folder, async () => {
-      // Finish an earlier restore that was interrupted after its commit. Like `install`, this returns the folders to
-      // which it has moved the replaced files.
-      const replacedEarlier = completeRestore(folder);
+    return await withLockedFolder(context, async (replacedEarlier) => {
       source ??= await openSource(await chooseFromDirectory(resolve(path), context));
       const result = await withUnpacked(source, context, (unpacked) => install(unpacked, context));
       return { ...result, replaced: [...result.replaced, ...replacedEarlier] };

@@ -4,7 +4,7 @@ import { BACKUPS_FILE } from '../../box/archive/manifest.ts';
 import { RECORDS_FILE } from '../../box/data-folder/layout.ts';
 import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/password-advice.ts';
 import { askWithDefaultYes } from '../ask.ts';
-import { copyNewerPasswords, countNewerPasswords, type NewerPasswords, type RecordsFiles } from './password-records.ts';
+import type { UserPlan } from './user-plan.ts';
 
 const WHY_NOT_COMPARED = {
   'not-listed': `this backup is not listed in the data folder's file \`${BACKUPS_FILE}\``,
@@ -12,11 +12,21 @@ const WHY_NOT_COMPARED = {
   'no-sync-data': 'the backup has no Sync data',
 };
 
-/** The databases to compare, or the reason why there are none. */
-export type PasswordSource = RecordsFiles | keyof typeof WHY_NOT_COMPARED;
+export type WhyNotCompared = keyof typeof WHY_NOT_COMPARED;
+export type PasswordChoice = 'keep' | 'discard' | 'ask';
+
+interface NewerPasswords {
+  /** The number of records that can be kept. */
+  readonly records: number;
+  /** The number of users who have such records. */
+  readonly users: number;
+  /** The number of users whose newer records cannot be kept, because the restored keys would not decrypt them. */
+  readonly usersWithOtherKeys: number;
+}
 
 export interface SavedPasswords extends NewerPasswords {
-  readonly outcome: 'kept' | 'discarded' | 'none-to-keep' | keyof typeof WHY_NOT_COMPARED;
+  /** Only a dry run is `undecided`, because it does not ask. */
+  readonly outcome: 'kept' | 'discarded' | 'undecided' | 'none-to-keep' | WhyNotCompared;
 }
 
 export interface PasswordOptions {
@@ -26,41 +36,55 @@ export interface PasswordOptions {
   readonly yes?: boolean | undefined;
 }
 
-interface StagedPasswords {
+export const PASSWORDS_NOT_KEPT = `nothing was restored, because the data folder's ${RECORDS_FILE} is damaged, and its newer saved passwords cannot be read. To restore without them, pass --no-keep-passwords`;
+
+export function countNewerPasswords(users: readonly UserPlan[]): NewerPasswords {
+  return {
+    records: users.reduce((sum, { passwords }) => sum + passwords.records, 0),
+    users: users.filter(({ passwords }) => passwords.records > 0).length,
+    usersWithOtherKeys: users.filter(({ passwords }) => passwords.hasOtherKeys).length,
+  };
+}
+
+export function choosePasswords(newer: NewerPasswords, { keepPasswords, yes }: PasswordOptions): PasswordChoice {
+  if (keepPasswords !== undefined) return keepPasswords ? 'keep' : 'discard';
+  return newer.records > 0 && process.stdin.isTTY && yes !== true ? 'ask' : 'discard';
+}
+
+export interface PasswordResult {
   readonly savedPasswords: SavedPasswords;
   readonly warnings: readonly string[];
 }
 
-/**
- * Copies the newer saved passwords into the staged database, if the operator wants that.
- * @throws Error if the operator cancels the question
- */
-export async function stagePasswords(source: PasswordSource, options: PasswordOptions): Promise<StagedPasswords> {
-  const { keepPasswords, yes } = options;
-  if (typeof source === 'string') {
-    const warning = `Warning: --keep-passwords had no effect, because ${WHY_NOT_COMPARED[source]}.`;
-    const savedPasswords = { outcome: source, records: 0, users: 0, usersWithOtherKeys: 0 };
-    return { savedPasswords, warnings: keepPasswords === true ? [warning] : [] };
-  }
-  const newer = countNewerPasswords(source);
+export function notCompared(reason: WhyNotCompared, { keepPasswords }: PasswordOptions): PasswordResult {
+  const warning = `Warning: --keep-passwords had no effect, because ${WHY_NOT_COMPARED[reason]}.`;
+  const savedPasswords = { outcome: reason, records: 0, users: 0, usersWithOtherKeys: 0 };
+  return { savedPasswords, warnings: keepPasswords === true ? [warning] : [] };
+}
+
+/** @param choice the operator's reply, if they were asked */
+export function passwordResult(
+  newer: NewerPasswords,
+  choice: PasswordChoice,
+  options: PasswordOptions,
+): PasswordResult {
+  const { keepPasswords } = options;
   const warnings: string[] = [];
   if (newer.usersWithOtherKeys > 0 && keepPasswords !== false)
     warnings.push(
       `Warning: the newer saved passwords of ${countOf(newer.usersWithOtherKeys, 'user')} cannot be kept, because their Sync keys differ from those in the backup.`,
     );
   if (newer.records === 0) return { savedPasswords: { outcome: 'none-to-keep', ...newer }, warnings };
-
-  const canAsk = process.stdin.isTTY && yes !== true;
-  const keeps = keepPasswords ?? (canAsk ? await askToKeep(newer) : undefined);
-  if (keeps === true) copyNewerPasswords(source);
-  if (keeps === undefined)
+  if (keepPasswords === undefined && choosePasswords(newer, options) === 'discard')
     warnings.push(
       'Warning: newer saved passwords were discarded, because --keep-passwords was not given. Until the box is started, you can still keep them: see "Change your choice" in docs/self-hosting/backups.md.',
     );
-  return { savedPasswords: { outcome: keeps === true ? 'kept' : 'discarded', ...newer }, warnings };
+  const outcomes = { keep: 'kept', discard: 'discarded', ask: 'undecided' } as const;
+  return { savedPasswords: { outcome: outcomes[choice], ...newer }, warnings };
 }
 
-async function askToKeep(newer: NewerPasswords): Promise<boolean> {
+/** @throws Error if the operator cancels the question */
+export async function askToKeep(newer: NewerPasswords): Promise<PasswordChoice> {
   const question = [
     `Since the backup, devices have uploaded ${describeNewer(newer)}.`,
     'If you keep them, saved passwords that were deleted since the backup stay deleted.',
@@ -69,7 +93,7 @@ async function askToKeep(newer: NewerPasswords): Promise<boolean> {
   ];
   const reply = await askWithDefaultYes(question.join('\n'));
   if (reply === 'canceled') throw new Error('nothing was restored, because the question got neither yes nor no');
-  return reply === 'yes';
+  return reply === 'yes' ? 'keep' : 'discard';
 }
 
 /** Returns the lines of the report. */
@@ -77,6 +101,7 @@ export function describePasswords(savedPasswords: SavedPasswords): readonly stri
   const newer = `${describeNewer(savedPasswords)} from after the backup`;
   switch (savedPasswords.outcome) {
     case 'no-sync-data':
+    case 'undecided':
       return [];
     case 'kept':
       return [
@@ -97,6 +122,6 @@ function describeNewer({ records, users }: NewerPasswords): string {
   return `${countOf(records, 'saved password')} of ${countOf(users, 'user')}`;
 }
 
-function countOf(count: number, noun: string): string {
+export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -12,6 +12,7 @@ import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { ignoreMissing } from '../../platform/file-errors.ts';
 import { allowListSchema } from '../../services/tokenserver/allowed-users.ts';
 import { immutableUri } from './databases.ts';
+import { hasLog } from './inspecting.ts';
 import { hasAllKeys, readFolderKeyring } from './keyrings.ts';
 import { readSecretFile } from './secret-files.ts';
 import { readUserList } from './user-list.ts';
@@ -44,7 +45,7 @@ export async function readServerUrl(dataFolder: string): Promise<string | undefi
 
 /**
  * Counts the accounts, which include invitations. Without any, as with external accounts, it counts those who sync or
- * are allowed to. The accounts database must be intact, and must have no write-ahead log.
+ * are allowed to. The accounts database must be intact.
  */
 export async function countUsers(folder: string): Promise<number> {
   if (existsSync(join(folder, USER_LIST_FILE))) {
@@ -52,7 +53,8 @@ export async function countUsers(folder: string): Promise<number> {
     const names = owners.map(([_uid, name]) => name);
     return accounts > 0 ? accounts : countWithAllowed(folder, names);
   }
-  using database = new DatabaseSync(immutableUri(join(folder, ACCOUNTS_FILE)), { readOnly: true });
+  const file = join(folder, ACCOUNTS_FILE);
+  using database = new DatabaseSync(hasLog(file) ? file : immutableUri(file), { readOnly: true });
   const accounts = Number(
     database.prepare('SELECT count(*) AS count FROM accounts WHERE deadAt IS NULL').get()?.['count'],
   );

@@ -17,9 +17,6 @@ import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../../box/data-folder/l
 import { findServiceOwner, makeFolder } from '../../box/data-folder/ownership.ts';
 import { unstage } from '../../box/data-folder/replacing.ts';
 import { uidAfterRestore } from '../../domain/assignments/least-uid.ts';
-import { MIGRATIONS, openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
-import { toSyncTime } from '../../services/syncstorage/times.ts';
-import { recordsGaps } from '../../storage/sqlite-completeness.ts';
 import {
   isSameStore,
   isUsableStore,
@@ -29,12 +26,10 @@ import {
   usersWithData,
 } from './accounts.ts';
 import { stageAllowList, stageUserNotes } from './allow-list.ts';
-import { immutableUri, isIntact } from './databases.ts';
+import { immutableUri } from './databases.ts';
 import { stageHistory } from './history.ts';
 import { chooseKeyring } from './keyrings.ts';
 import { matchCurrentAccounts, usesMysql } from './mysql.ts';
-import { prepareRestoredRecords } from './records.ts';
-import type { PasswordSource } from './saved-passwords.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 
 const SECURITY_ROLLBACK =
@@ -45,12 +40,11 @@ const RETIREMENT_ROLLBACK =
 export interface PreparedRestore extends StagedSecrets {
   /** `kept`: the folder had newer accounts. `restored`: all users must sign in again. */
   readonly accounts: 'kept' | 'restored';
-  /** The number of users whose Sync data is not restored because they deleted it after the backup. */
-  readonly usersWithDeletedData: number;
 }
 
 interface StagingResult extends PreparedRestore {
-  readonly passwordSource: PasswordSource;
+  /** The Sync uids that have an account once the restore is complete. Undefined if it changes no Sync data. */
+  readonly assignedUids: readonly number[] | undefined;
 }
 
 interface StagingOptions {
@@ -65,7 +59,7 @@ interface StagingOptions {
 
 /**
  * Turns the unpacked backup into the files to install. A file is removed from `staging` if the data folder keeps its
- * current version.
+ * current version. The Sync records are left to records.ts.
  */
 export async function prepareStaging(staging: string, options: StagingOptions): Promise<StagingResult> {
   const { folder, manifest, mysql, isFolderNewer, isAnotherServer } = options;
@@ -93,40 +87,13 @@ export async function prepareStaging(staging: string, options: StagingOptions): 
   // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
   // database is still replaced too, because those records belong to the old accounts.
   const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!isFolderCurrent && existsSync(recordsFile));
-  const { usersWithDeletedData, passwordSource } = hasRecords
-    ? await stageRecords(staging, { folder, isFolderNewer, keepsAccounts, users, now: toSyncTime(now) })
-    : { usersWithDeletedData: 0, passwordSource: 'no-sync-data' as const };
+  const assignedUids = hasRecords ? users : undefined;
   for (const name of [MANIFEST_FILE, USER_LIST_FILE]) unstage(staging, name);
   if (keepsAccounts) unstage(staging, ACCOUNTS_FILE);
   if (isFolderCurrent) unstage(staging, BACKUPS_FILE);
   await stageHistory({ staging, folder, isAnotherServer });
   const warnings = [...accounts.warnings, ...listWarnings, ...noteWarnings, ...secrets.warnings];
-  return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData, passwordSource };
-}
-
-interface RecordsOptions {
-  readonly folder: string;
-  readonly isFolderNewer: boolean;
-  readonly keepsAccounts: boolean;
-  /** The uids whose data is still needed. */
-  readonly users: readonly number[];
-  /** Hundredths of a second since the epoch. */
-  readonly now: number;
-}
-
-interface StagedRecords {
-  readonly usersWithDeletedData: number;
-  readonly passwordSource: PasswordSource;
-}
-
-async function stageRecords(staging: string, options: RecordsOptions): Promise<StagedRecords> {
-  const { folder, isFolderNewer, keepsAccounts, users, now } = options;
-  const file = realPathOf(join(staging, RECORDS_FILE));
-  const currentFile = join(folder, RECORDS_FILE);
-  const newerFile = isFolderNewer && (await isReadable(currentFile)) ? currentFile : undefined;
-  const usersWithDeletedData = prepareRestoredRecords({ file, newerFile, keepsAccounts, users, now });
-  if (newerFile !== undefined) return { usersWithDeletedData, passwordSource: { file, newerFile, now } };
-  return { usersWithDeletedData, passwordSource: isFolderNewer ? 'unreadable' : 'not-listed' };
+  return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, assignedUids };
 }
 
 /**
@@ -167,16 +134,4 @@ function rollbackWarnings(options: StagingOptions, hasNewerAccounts: boolean): r
   return [
     `The folder's accounts were replaced, because ${reason}. Sign-ups, account password changes and deletions since the backup are undone.`,
   ];
-}
-
-/** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
-async function isReadable(file: string): Promise<boolean> {
-  if (!(await isIntact(file)) || recordsGaps(file, MIGRATIONS).length > 0) return false;
-  try {
-    openRecords(file).close();
-    return true;
-  } catch (error) {
-    if (error instanceof RecordsRefused) return false;
-    throw error;
-  }
 }

@@ -109,7 +109,7 @@ test('`nodes reset` erases it at the next sync, and keeps the off switch', async
   expect(await renewed.list()).toMatchObject({ isEnabled: false, versions: [] });
 });
 
-test('a backup and a new URL keep it, and a restore erases it but keeps a later off switch', async () => {
+test('a backup and a new URL keep it, and so does a restore, with a later off switch', async () => {
   const ida = await createUserWithVersion(box, 'ida');
   const jon = await createUserWithVersion(box, 'jon');
   const backup = join(folder, 'backup.tar.gz');
@@ -122,16 +122,13 @@ test('a backup and a new URL keep it, and a restore erases it but keeps a later 
 
   await box.stop({ keepData: true });
   await operate('restore', backup, '--keep-passwords');
-  expect(queryRecords(dataFolder, 'SELECT payload FROM passwordVersions')).toEqual([]);
-  const startedAt = Date.now();
+  expect(versionsOf('jon')).toEqual([]);
   await start();
-  const restored = await (await signInBoth(box, ida.credentials)).list();
-  expect(restored).toMatchObject({ isEnabled: true, versions: [] });
-  expect(restored.since).toBeGreaterThan(startedAt);
+  expect(await (await signInBoth(box, ida.credentials)).payloads()).toEqual(['current of ida', 'old of ida']);
   expect(await (await signInBoth(box, jon.credentials)).list()).toMatchObject({ isEnabled: false, versions: [] });
 });
 
-test('a rescued copy keeps it, but one that was set aside erases it and keeps a later off switch', async () => {
+test('a rescued copy keeps it, but one that was set aside gets the present one and its off switch', async () => {
   const kim = await createUserWithVersion(box, 'kim');
   // An older copy does not know the URLs that the storage service has had since.
   const samePort = ['--storage-port', new URL(box.storageUrl).port];
@@ -149,8 +146,8 @@ test('a rescued copy keeps it, but one that was set aside erases it and keeps a 
 
   await signedIn.page('PUT', HISTORY, { body: { isEnabled: false } });
   await box.stop({ keepData: true });
-  expect(await operate('restore', setAside)).toContain('Its password history was erased');
-  expect(queryRecords(dataFolder, 'SELECT payload FROM passwordVersions')).toEqual([]);
+  expect(await operate('restore', setAside)).toContain("stays, in place of the copy's");
+  expect(versionsOf('kim')).toEqual([]);
   await start(...samePort);
   expect(await (await signInBoth(box, kim.credentials)).list()).toMatchObject({ isEnabled: false, versions: [] });
 });

@@ -1,6 +1,9 @@
 /** Runs `picl-idp backup` and `restore` in process, and provides sample Sync records. */
 
 import { backupCommand, restoreCommand } from '../../../app/cli/backup/command.ts';
+import { immutableUri } from '../../../app/cli/backup/databases.ts';
+import { applyRecordsPlan, planRecords, type RecordsRestore } from '../../../app/cli/backup/records.ts';
+import type { UserPlan } from '../../../app/cli/backup/user-plan.ts';
 import { runInProcess } from './picl-idp.ts';
 import type { StoppedBox } from './stopped-box.ts';
 
@@ -27,6 +30,21 @@ export async function command(...parameters: readonly string[]) {
   } finally {
     process.umask(umask);
   }
+}
+
+interface RecordsOptions extends Omit<RecordsRestore, 'present' | 'isFolderNewer'> {
+  readonly newerFile: string | undefined;
+  readonly keepsPasswords?: boolean;
+}
+
+/** Plans and restores only a Sync database. */
+export function restoreRecords({ newerFile, keepsPasswords = false, ...options }: RecordsOptions): readonly UserPlan[] {
+  const present: RecordsRestore['present'] =
+    newerFile === undefined ? { state: 'missing' } : { state: 'intact', uri: immutableUri(newerFile) };
+  const restore = { ...options, present, isFolderNewer: true };
+  const users = planRecords(restore);
+  applyRecordsPlan(restore, { users, keepsPasswords });
+  return users;
 }
 
 /** Creates a Sync user with one bookmark for the account. */

@@ -9,6 +9,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import { encryptSecrets, generateCode } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+import { prepareDataDeletionNote } from '../../../app/services/syncstorage/store/data-deletions.ts';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { createStorageReader, type StorageReader } from '../../../app/services/syncstorage/store/reader.ts';
 import { createStorageWriter, type StorageWriter } from '../../../app/services/syncstorage/store/writer.ts';
@@ -23,6 +24,8 @@ export interface StoppedBox {
   withAccounts<Value>(step: (store: AccountStore) => Promise<Value>): Promise<Value>;
   /** Opens the records database for the duration of the callback. @param now hundredths of a second since the epoch */
   withRecords<Value>(step: (records: StorageWriter & StorageReader) => Value, now?: number): Value;
+  /** Does what "Delete synced data" does to the records. @returns the timestamp of the deletion */
+  deleteSyncedData(uid: number): number;
   /** Returns the account with random secrets, encrypted with the box's keyring. */
   seal(account: SealedAccountRecord): Promise<SealedAccountRecord>;
   /** Encrypts an account's secrets and stores it. */
@@ -97,6 +100,12 @@ export function stoppedBoxAt(folder: string): StoppedBox {
       } finally {
         database.close();
       }
+    },
+    deleteSyncedData: (uid) => {
+      using database = openRecords(join(folder, 'records.sqlite'));
+      const deletedAt = createStorageWriter(database, now).deleteCollections(uid);
+      prepareDataDeletionNote(database)(uid, deletedAt);
+      return deletedAt;
     },
     addSyncUser: (uid, account) =>
       withDatabase((database) => {

@@ -3,12 +3,10 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
-import { copyNewerPasswords } from '../../../../app/cli/backup/password-records.ts';
-import { prepareRestoredRecords } from '../../../../app/cli/backup/records.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createStorageWriter } from '../../../../app/services/syncstorage/store/writer.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
-import { record } from '../../../support/cli/backups.ts';
+import { record, restoreRecords } from '../../../support/cli/backups.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const NOW = 5000;
@@ -41,7 +39,8 @@ const payloadsOf = (name: string) =>
   rows(
     `SELECT uid, payload FROM collections JOIN records ON collection = number WHERE name = '${name}' ORDER BY uid, id`,
   );
-const restore = (users = [1, 2]) => prepareRestoredRecords({ file, newerFile, keepsAccounts: true, users, now: NOW });
+const restore = (assignedUids = [1, 2]) =>
+  restoreRecords({ file, newerFile, keepsAccounts: true, keepsPasswords: true, assignedUids, now: NOW });
 
 beforeEach(() => {
   const folder = tempDir(memoryTmpdir());
@@ -64,9 +63,19 @@ test('new users keep their own data and owner, and uids that are no longer assig
   expect(rows('SELECT count(*) FROM deletedCollections')).toEqual(['2']);
 });
 
-test('an empty storage counts as deleted by its user only if it has a later timestamp', () => {
-  change(newerFile, {}, 'DELETE FROM collections; UPDATE users SET modified = modified + 1 WHERE uid = 1');
-  expect([restore(), payloadsOf('tabs')]).toEqual([1, ['2 old']]);
+test("a deletion counts only if it is later than the user's last write in the backup", () => {
+  change(newerFile, {}, 'DELETE FROM collections; INSERT INTO dataDeletions VALUES (1, 3), (2, 2)');
+  expect(restore().map(({ storage }) => storage)).toEqual(['deletedData', 'restored']);
+  expect(payloadsOf('tabs')).toEqual(['2 old']);
+});
+
+test('a storage that was empty at the upgrade from 0.8.0 counts as deleted, and one that is wiped later does not', () => {
+  const wipe = (uid: number) =>
+    `DELETE FROM collections WHERE uid = ${uid}; UPDATE users SET modified = 9 WHERE uid = ${uid}`;
+  change(newerFile, {}, `${wipe(1)}; DROP TABLE dataDeletions`);
+  change(newerFile, {}, wipe(2));
+  restore();
+  expect(payloadsOf('tabs')).toEqual(['2 old']);
 });
 
 test.each([
@@ -132,11 +141,11 @@ test.each([true, false])('no open batch and no password history comes back (newe
       .map(([table, values]) => `INSERT INTO ${table} ${values}`)
       .join(';'),
   );
-  prepareRestoredRecords({
+  restoreRecords({
     file,
     newerFile: hasNewer ? newerFile : undefined,
     keepsAccounts: hasNewer,
-    users: [1, 2],
+    assignedUids: [1, 2],
     now: NOW,
   });
   expect(
@@ -156,6 +165,6 @@ test('a password is kept for its own user if it is newer at all, until it expire
     { '1/passwords/a': 'new', '2/passwords/a': 'expired' },
     `UPDATE records SET expires = CASE payload WHEN 'new' THEN ${NOW + 1} WHEN 'expired' THEN ${NOW} END`,
   );
-  copyNewerPasswords({ file, newerFile, now: NOW });
+  restore();
   expect(payloadsOf('passwords')).toEqual(['1 new', '2 old']);
 });

@@ -104,14 +104,16 @@ test.each(['secrets', 'records.sqlite'])('nothing is restored if %s links to a m
 
 test.each([
   ['rescued', ['30'], []],
-  ['set-aside', [], ['ana']],
+  ['set-aside', ['7'], ['ana']],
 ])('a %s copy has the history settings %j and the off switches %j once it is restored', async (state, days, owners) => {
   const copy = at(`records.sqlite.${state}-${TIME}`);
   changeRecords(
     "INSERT INTO passwordHistorySettings VALUES (1, 30, 1); INSERT INTO passwordHistoryAccounts VALUES ('ana', 1, 0), ('ben', 1, 0)",
   );
   copyFileSync(at('records.sqlite'), copy);
-  changeRecords("UPDATE passwordHistoryAccounts SET isEnabled = 0 WHERE owner = 'ana'");
+  changeRecords(
+    "UPDATE passwordHistoryAccounts SET isEnabled = 0 WHERE owner = 'ana'; UPDATE passwordHistorySettings SET days = 7",
+  );
   await restore(copy);
   expect(readColumn(at('records.sqlite'), 'SELECT days FROM passwordHistorySettings')).toEqual(days);
   expect(readColumn(at('records.sqlite'), 'SELECT owner FROM passwordHistoryAccounts WHERE NOT isEnabled')).toEqual(

@@ -155,7 +155,7 @@ describe('with passwords that were changed, deleted and added after the backup',
 
   test.each([
     ['is missing', () => rmSync(recordsFile()), 'unreadable', 'records.sqlite was missing, damaged'],
-    ['is damaged', () => writeFileSync(recordsFile(), 'x'.repeat(5000)), 'unreadable', 'missing, damaged'],
+    ['is too new', () => query('PRAGMA user_version = 99'), 'unreadable', 'changed by a newer release'],
     ['may be older', () => rmSync(join(box.folder, 'backups')), 'not-listed', 'this backup is not listed'],
   ])('if the current database %s, --keep-passwords says why it has no effect', async (_what, lose, outcome, why) => {
     lose();
@@ -259,7 +259,7 @@ test('a committed batch that was not yet applied is kept, and an open one is not
 });
 
 test.each([
-  ['has deleted their Sync data', () => box.withRecords((records) => records.deleteCollections(PASSWORDS.uid))],
+  ['has deleted their Sync data', () => box.deleteSyncedData(PASSWORDS.uid)],
   ['no longer has this storage', () => box.rows('UPDATE users SET nodeid = 0')],
 ])('a user who %s gets no password back', async (_what, leave) => {
   upload({ bank: 'old' });

@@ -68,7 +68,7 @@ test('a restore updates the global sync id in meta/syncids', async () => {
 
 test('data that a user deleted after the backup is restored only into a new folder', async () => {
   await backUp();
-  const deletedAt = box.withRecords((records) => records.deleteCollections(101), Math.floor(Date.now() / 10) + 100);
+  const deletedAt = box.deleteSyncedData(101);
   expect((await restore()).stdout).toMatch(/not restored because they deleted it after the backup: 1\./);
   box.withRecords((records) => {
     expect(records.collections(101)).toEqual([]);
@@ -101,7 +101,7 @@ test('a user whose first sync was unfinished in the backup keeps their current d
     records.write(ANAS, [record('b', 'later')]);
     records.write(META, [record('global', JSON.stringify(GLOBAL))]);
   });
-  await restore();
+  expect((await restore()).stdout).toContain('the backup caught the first sync unfinished (1 user):\n    ana\n');
   box.withRecords((records) => {
     expect(JSON.parse(records.record(META, 'global')?.payload ?? '')).toEqual(GLOBAL);
     expect(records.record(ANAS, 'b')?.payload).toBe('later');
@@ -117,7 +117,7 @@ test('a lost records database is not mistaken for a deletion by the user', async
 });
 
 test('data that was uploaded after a deletion but before the backup is restored', async () => {
-  box.withRecords((records) => records.deleteCollections(101));
+  box.deleteSyncedData(101);
   box.withRecords((records) => {
     records.write(META, [record('global', JSON.stringify(GLOBAL))]);
     records.write(ANAS, [record('d', 'sent anew')]);

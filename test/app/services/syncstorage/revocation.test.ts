@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { prepareRestoredRecords } from '../../../../app/cli/backup/records.ts';
 import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
 import { createBatches } from '../../../../app/services/syncstorage/store/batches.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createRevokedUsers } from '../../../../app/services/syncstorage/store/revoked-users.ts';
 import { STEP_BYTES } from '../../../../app/services/syncstorage/store/steps.ts';
+import { restoreRecords } from '../../../support/cli/backups.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, START, type StorageService, tokenOf } from './support/storage-service.ts';
 
@@ -117,7 +117,7 @@ test.each([true, false])('a restore keeps later revocations if it keeps the acco
   revokedUsers().add([7]);
   revokedUsers().revokeTokens(8, START);
   service.database.prepare('VACUUM INTO ?').run(newerFile);
-  prepareRestoredRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
+  restoreRecords({ file, newerFile, keepsAccounts, assignedUids: [], now: START / 10 });
   using restored = openRecords(file);
   expect(createRevokedUsers(restored, () => START / 10).revokedAt(7) > 0).toBe(keepsAccounts);
   expect(createRevokedUsers(restored, () => START / 10).revokedBefore(8)).toBe(keepsAccounts ? START : 0);

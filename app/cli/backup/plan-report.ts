@@ -1,0 +1,156 @@
+/** Groups the users of a restore's plan by what happens to them, and words the plan. */
+
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/data-folder/layout.ts';
+import { isThunderbirdUser } from '../../domain/assignments/account-users.ts';
+import { ownerOf } from '../../domain/assignments/token-payload.ts';
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { findLostLog } from '../../storage/sqlite-damage.ts';
+import { immutableUri } from './databases.ts';
+import { hasLog } from './inspecting.ts';
+import type { PresentRecords } from './present-records.ts';
+import { countOf, type PasswordChoice } from './saved-passwords.ts';
+import type { UserPlan } from './user-plan.ts';
+
+/** For each group. This also keeps `--json` within the 24,000 characters that SSM returns from a box on AWS. */
+const NAMES_MAX = 10;
+
+interface Group {
+  readonly has: (user: UserPlan) => boolean;
+  readonly text: string | Readonly<Record<PasswordChoice, string>>;
+}
+
+/** The keys are part of `restore --json`. */
+const GROUPS = {
+  restored: {
+    has: ({ storage }) => storage === 'restored',
+    text: 'Sync data comes from the backup',
+  },
+  deletedData: {
+    has: ({ storage }) => storage === 'deletedData',
+    text: 'Present Sync data stays, because the user chose "Delete synced data" after the backup',
+  },
+  joinedLater: {
+    has: ({ storage }) => storage === 'joinedLater',
+    text: 'Present Sync data stays, because the backup has none',
+  },
+  unfinishedInBackup: {
+    has: ({ storage }) => storage === 'unfinishedInBackup',
+    text: 'Present Sync data stays, because the backup caught the first sync unfinished',
+  },
+  notInBackup: {
+    has: ({ storage }) => storage === 'notInBackup',
+    text: "Present Sync data is LOST, because the backup's accounts do not know it",
+  },
+  unassigned: {
+    has: ({ storage }) => storage === 'unassigned',
+    text: 'Sync data is not restored, because its account is deleted or has other storage',
+  },
+  newerPasswords: {
+    has: ({ passwords }) => passwords.records > 0,
+    text: {
+      keep: 'Newer saved passwords stay',
+      discard: 'Newer saved passwords are LOST, and deleted ones come back',
+      ask: 'Newer saved passwords stay if you keep them, and are otherwise LOST',
+    },
+  },
+  otherKeys: {
+    has: ({ passwords }) => passwords.hasOtherKeys,
+    text: "Newer saved passwords are LOST, because the backup's Sync keys do not decrypt them",
+  },
+  passwordSyncOff: {
+    has: ({ passwords }) => passwords.turnedOff !== undefined,
+    text: {
+      keep: 'Sync of passwords stays off',
+      discard: "Sync of passwords is turned on again, with the backup's passwords",
+      ask: 'Sync of passwords stays off if you keep the newer saved passwords, and is otherwise turned on again',
+    },
+  },
+  historyKept: { has: ({ history }) => history === 'kept', text: 'Present password history stays' },
+  historyLost: { has: ({ history }) => history === 'lost', text: 'Present password history is LOST' },
+} as const satisfies Record<string, Group>;
+
+type GroupName = keyof typeof GROUPS;
+
+/** The state of the present Sync data. `not-listed`: it may be older than the backup, or another server's. */
+type PresentState = PresentRecords['state'];
+
+const PRESENT_TEXTS: Readonly<Record<PresentState, string | undefined>> = {
+  intact: undefined,
+  missing: `The folder has no ${RECORDS_FILE}. A backup's password history is never restored.`,
+  salvaged: `The present ${RECORDS_FILE} is damaged. Only its saved passwords can stay; its other data and any password history are LOST.`,
+  damaged: `The present ${RECORDS_FILE} is damaged. All of it is LOST, including newer saved passwords and any password history.`,
+  'too-new': `A newer release has changed the present ${RECORDS_FILE}. All of it is LOST, including any password history.`,
+  'not-listed':
+    'The folder does not list this backup. Its present Sync data is LOST, and so is any password history not named below.',
+};
+
+/** The field `plan` of `restore --json`. */
+export interface PlanSummary {
+  readonly present: PresentState;
+  readonly passwords: PasswordChoice;
+  /** Only the groups that have users. */
+  readonly groups: Partial<Record<GroupName, { readonly count: number; readonly users: readonly string[] }>>;
+}
+
+interface SummaryOptions extends Omit<PlanSummary, 'groups'> {
+  /** The folders whose accounts can name a user, the preferred one first. */
+  readonly accountFolders: readonly string[];
+  readonly namesAll: boolean;
+}
+
+export async function summarizePlan(users: readonly UserPlan[], options: SummaryOptions): Promise<PlanSummary> {
+  const { present, passwords, accountFolders, namesAll } = options;
+  const names = await Promise.all(accountFolders.map(readNames));
+  const nameOf = ({ uid }: UserPlan) => names.find((known) => known.has(uid))?.get(uid) ?? `Sync uid ${uid}`;
+  const groups: PlanSummary['groups'] = {};
+  for (const name of Object.keys(GROUPS) as GroupName[]) {
+    const members = users.filter(GROUPS[name].has);
+    const named = namesAll ? members : members.slice(0, NAMES_MAX);
+    if (members.length > 0) groups[name] = { count: members.length, users: named.map(nameOf) };
+  }
+  return { present, passwords, groups };
+}
+
+/** Maps Sync uids to email addresses, or to the uids of external and deleted accounts. */
+async function readNames(folder: string): Promise<ReadonlyMap<number, string>> {
+  const file = join(folder, ACCOUNTS_FILE);
+  const names = new Map<number, string>();
+  try {
+    const readsLog = hasLog(file) && (await findLostLog(file)) === undefined;
+    using database = new DatabaseSync(readsLog ? file : immutableUri(file), { readOnly: true });
+    const select = database.prepare(`SELECT users.uid, users.email AS user, accounts.email FROM users
+      LEFT JOIN accounts ON accounts.uid = substr(users.email, 1, 32) AND accounts.deadAt IS NULL`);
+    for (const { uid, user, email } of select.iterate()) {
+      const suffix = isThunderbirdUser(String(user)) ? ' (Thunderbird)' : '';
+      names.set(Number(uid), email === null ? ownerOf(String(user)) : `${email}${suffix}`);
+    }
+  } catch {
+    // The accounts may be missing, damaged or in MySQL. That must not prevent a restore.
+  }
+  return names;
+}
+
+/** @param plan undefined if the restore changes no Sync data */
+export function formatPlan(accounts: 'kept' | 'restored', plan: PlanSummary | undefined): string {
+  const lines = [
+    accounts === 'kept'
+      ? 'The present accounts stay.'
+      : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end.',
+    ...(plan === undefined ? ['The backup has no Sync data.'] : formatGroups(plan)),
+  ];
+  return escapeForTerminal(['Plan:', ...lines.map((line) => `  ${line}`)].join('\n'));
+}
+
+function formatGroups({ present, passwords, groups }: PlanSummary): readonly string[] {
+  const lines = [PRESENT_TEXTS[present]].filter((line) => line !== undefined);
+  for (const [name, { count, users }] of Object.entries(groups)) {
+    const { text } = GROUPS[name as GroupName];
+    const more = count > NAMES_MAX ? `, and ${count - NAMES_MAX} more` : '';
+    lines.push(`${typeof text === 'string' ? text : text[passwords]} (${countOf(count, 'user')}):`);
+    lines.push(`  ${users.slice(0, NAMES_MAX).join(', ')}${more}`);
+  }
+  const isShortened = Object.values(groups).some(({ count }) => count > NAMES_MAX);
+  return isShortened ? [...lines, 'To list all users, run this command with --dry-run --json.'] : lines;
+}

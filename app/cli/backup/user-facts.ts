@@ -1,0 +1,95 @@
+/** Reads what user-plan.ts decides on. In the SQL, `main` is the backup and `present` is the data folder's database. */
+
+import type { DatabaseSync } from 'node:sqlite';
+import { isUnfinished, parseMetaGlobal } from '../../services/syncstorage/lease/meta-global.ts';
+import { listPresentHistories } from './password-history.ts';
+import { NO_DATA, type UserData, type UserFacts } from './user-plan.ts';
+
+type Schema = 'main' | 'present';
+
+interface FactsOptions {
+  /** The uids that have an account once the restore is complete. */
+  readonly assignedUids: readonly number[];
+  /** Whether `present` is attached. */
+  readonly hasPresent: boolean;
+  /** Whether it is also known to be at least as new as the backup. Otherwise only its password history is used. */
+  readonly isPresentNewer: boolean;
+  /** Hundredths of a second since the epoch. */
+  readonly now: number;
+}
+
+/** @returns the users of both databases, ordered by uid */
+export function readUserFacts(database: DatabaseSync, options: FactsOptions): readonly UserFacts[] {
+  const { hasPresent, isPresentNewer, now } = options;
+  const assignedUids = new Set(options.assignedUids);
+  const backup = readUserData(database, 'main');
+  const present = isPresentNewer ? readUserData(database, 'present') : undefined;
+  const passwordRows = isPresentNewer ? database.prepare(COMPARE_PASSWORDS).all(now) : [];
+  const passwords = new Map(passwordRows.map((row) => [Number(row['uid']), row]));
+  const histories = hasPresent ? listPresentHistories(database, isPresentNewer) : undefined;
+  const uids = new Set([...backup.keys(), ...(present?.keys() ?? []), ...(histories?.keys() ?? [])]);
+  return [...uids]
+    .sort((one, other) => one - other)
+    .map((uid) => ({
+      uid,
+      isAssigned: assignedUids.has(uid),
+      backup: backup.get(uid) ?? NO_DATA,
+      present: present?.get(uid) ?? NO_DATA,
+      newerPasswords: Number(passwords.get(uid)?.['newerPasswords'] ?? 0),
+      hasSameKeys: passwords.get(uid)?.['hasSameKeys'] === 1,
+      history: histories?.get(uid) ?? 'none',
+    }));
+}
+
+/** Selects a record of the user `source.uid`. */
+const payloadOf = (schema: Schema, collection: string, id: string) =>
+  `(SELECT ifnull(payload, '') FROM ${schema}.collections JOIN ${schema}.records ON collection = number
+    WHERE uid = source.uid AND name = '${collection}' AND id = '${id}')`;
+
+function readUserData(database: DatabaseSync, schema: Schema): ReadonlyMap<number, UserData> {
+  const hasRow = (table: string, condition = 'true') =>
+    `EXISTS (SELECT 1 FROM ${schema}.${table} WHERE uid = source.uid AND ${condition})`;
+  const select = database.prepare(`SELECT uid, ifnull(modified, 0) AS modified, ifnull(deletedAt, 0) AS deletedAt,
+      ${hasRow('collections')} AS hasData, ${hasRow('collections', "name = 'passwords'")} AS hasPasswords,
+      ${hasRow('leases')} AS hasLease, ${payloadOf(schema, 'meta', 'syncids')} IS NOT NULL AS hasSyncIds,
+      ${payloadOf(schema, 'meta', 'global')} AS metaGlobal
+    FROM (SELECT uid FROM ${schema}.collections UNION SELECT uid FROM ${schema}.dataDeletions) AS source
+    LEFT JOIN ${schema}.users USING (uid) LEFT JOIN ${schema}.dataDeletions USING (uid)`);
+  const users = new Map<number, UserData>();
+  for (const {
+    uid,
+    modified,
+    deletedAt,
+    hasData,
+    hasPasswords,
+    hasLease,
+    hasSyncIds,
+    metaGlobal,
+  } of select.iterate()) {
+    const meta = metaGlobal === null ? undefined : parseMetaGlobal(String(metaGlobal));
+    // The storage service reports such a record as missing once its lease has expired.
+    const isAbandoned = meta !== undefined && isUnfinished(meta) && hasLease === 1 && hasSyncIds === 0;
+    users.set(Number(uid), {
+      modified: Number(modified),
+      hasData: hasData === 1,
+      isFirstSyncFinished: meta !== undefined && !isAbandoned,
+      deletedAt: Number(deletedAt),
+      hasPasswords: hasPasswords === 1,
+      declinesPasswords: meta?.declined.includes('passwords') === true && !meta.engines?.includes('passwords'),
+    });
+  }
+  return users;
+}
+
+/**
+ * Matches a present password `record` of the user `source.uid` that is newer than the backup's. A deleted password is an
+ * encrypted record like any other. One that has expired at the time `?1` counts as absent.
+ */
+export const IS_NEWER_PASSWORD = `(record.expires IS NULL OR record.expires > ?1) AND record.modified > ifnull((
+  SELECT restored.modified FROM main.collections JOIN main.records AS restored ON collection = number
+  WHERE uid = source.uid AND name = 'passwords' AND id = record.id), -1)`;
+
+const COMPARE_PASSWORDS = `SELECT uid,
+    ${payloadOf('main', 'crypto', 'keys')} = ${payloadOf('present', 'crypto', 'keys')} AS hasSameKeys,
+    (SELECT count(*) FROM present.records AS record WHERE record.collection = source.number AND ${IS_NEWER_PASSWORD}) AS newerPasswords
+  FROM present.collections AS source WHERE name = 'passwords'`;

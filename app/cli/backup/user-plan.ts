@@ -1,0 +1,101 @@
+/**
+ * Decides for each user what a restore takes from the backup, what stays and what is lost. Nothing else decides that:
+ * records.ts carries the plan out, and plan-report.ts prints it. A user is a Sync uid.
+ */
+
+/** What one of the two databases holds for a user. Times are Sync timestamps. */
+export interface UserData {
+  readonly modified: number;
+  readonly hasData: boolean;
+  /** Whether devices would adopt the data. One that finds no usable `meta/global` wipes it, and uploads only its own. */
+  readonly isFirstSyncFinished: boolean;
+  /** When the user last chose "Delete synced data", or 0. */
+  readonly deletedAt: number;
+  readonly hasPasswords: boolean;
+  /** Whether the user has turned the sync of passwords off. */
+  readonly declinesPasswords: boolean;
+}
+
+export const NO_DATA: UserData = {
+  modified: 0,
+  hasData: false,
+  isFirstSyncFinished: false,
+  deletedAt: 0,
+  hasPasswords: false,
+  declinesPasswords: false,
+};
+
+export interface UserFacts {
+  readonly uid: number;
+  /** Whether the uid has an account once the restore is complete. */
+  readonly isAssigned: boolean;
+  readonly backup: UserData;
+  /** {@link NO_DATA} unless the present database is known to be newer than the backup. */
+  readonly present: UserData;
+  /** The number of present password records that the backup lacks, or has with an earlier timestamp. */
+  readonly newerPasswords: number;
+  /** Whether both databases have the same `crypto/keys`. */
+  readonly hasSameKeys: boolean;
+  /** The present password history. It is `outdated` if the backup shows that it was erased, or has another owner. */
+  readonly history: 'none' | 'valid' | 'outdated';
+}
+
+/** Each reason, and where the user's storage then comes from. */
+export const STORAGE_SOURCES = {
+  restored: 'backup',
+  deletedData: 'present',
+  joinedLater: 'present',
+  unfinishedInBackup: 'present',
+  notInBackup: 'nowhere',
+  unassigned: 'nowhere',
+  /** There is nothing to restore or to lose. */
+  empty: 'nowhere',
+} as const;
+
+export type StorageReason = keyof typeof STORAGE_SOURCES;
+
+/** Changes since the backup. Each one is lost unless the operator keeps the newer saved passwords. */
+export interface PasswordChanges {
+  /** The number of records that can be copied into the restored storage. */
+  readonly records: number;
+  /** Whether there are newer records that the restored keys would not decrypt. These are always lost. */
+  readonly hasOtherKeys: boolean;
+  /** Set if the user has turned the sync of passwords off. Desktop Firefox then also wipes them from the server. */
+  readonly turnedOff: 'wiped' | 'not-wiped' | undefined;
+}
+
+export interface UserPlan {
+  readonly uid: number;
+  readonly storage: StorageReason;
+  readonly passwords: PasswordChanges;
+  readonly history: 'none' | 'kept' | 'lost';
+}
+
+const NO_CHANGES: PasswordChanges = { records: 0, hasOtherKeys: false, turnedOff: undefined };
+
+/** @param keepsAccounts whether the present accounts stay */
+export function planUser(facts: UserFacts, keepsAccounts: boolean): UserPlan {
+  const storage = chooseStorage(facts, keepsAccounts);
+  const passwords = storage === 'restored' ? findPasswordChanges(facts) : NO_CHANGES;
+  const keepsHistory = facts.history === 'valid' && facts.isAssigned;
+  const history = keepsHistory ? 'kept' : 'lost';
+  return { uid: facts.uid, storage, passwords, history: facts.history === 'none' ? 'none' : history };
+}
+
+function chooseStorage({ isAssigned, backup, present }: UserFacts, keepsAccounts: boolean): StorageReason {
+  if (!backup.hasData && !present.hasData) return 'empty';
+  if (!isAssigned) return keepsAccounts || backup.hasData ? 'unassigned' : 'notInBackup';
+  if (!backup.hasData) return 'joinedLater';
+  if (present.deletedAt > backup.modified) return 'deletedData';
+  if (present.hasData && !backup.isFirstSyncFinished) return 'unfinishedInBackup';
+  return 'restored';
+}
+
+function findPasswordChanges({ backup, present, newerPasswords, hasSameKeys }: UserFacts): PasswordChanges {
+  const wipe = present.hasPasswords ? 'not-wiped' : 'wiped';
+  return {
+    records: hasSameKeys ? newerPasswords : 0,
+    hasOtherKeys: !hasSameKeys && newerPasswords > 0,
+    turnedOff: present.declinesPasswords && !backup.declinesPasswords ? wipe : undefined,
+  };
+}

@@ -1,0 +1,289 @@
+/** Random uploads, deletions, backups and restores. Both the printed plan and the result must equal a simple model. */
+
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { expect, jest, test } from '@jest/globals';
+import fc from 'fast-check';
+import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { createSqliteStore } from '../../../../app/services/syncstorage/store/store.ts';
+import type { StorageWriter } from '../../../../app/services/syncstorage/store/writer.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { command, record } from '../../../support/cli/backups.ts';
+import { makeStoppedBox, type StoppedBox } from '../../../support/cli/stopped-box.ts';
+import { SEED } from '../../../support/seed.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+import { WRONG_SIZES } from '../../services/syncstorage/support/storage-service.ts';
+
+const ROUNDS = 14;
+/** The plan names ten users of a group. */
+const USERS_MAX = 10;
+const META = {
+  unfinished: { syncID: 'id' },
+  on: { syncID: 'id', engines: { passwords: {} }, declined: [] },
+  off: { syncID: 'id', engines: {}, declined: ['passwords'] },
+};
+
+/** Every payload is the number of the step that wrote it. */
+interface Storage {
+  meta?: keyof typeof META | undefined;
+  keys?: number;
+  bookmark?: number;
+  passwords: Record<string, number>;
+}
+
+interface User {
+  storage: Storage;
+  /** The replaced passwords and keys. */
+  history: number[];
+  /** The step of the last "Delete synced data". */
+  deletedAt: number;
+}
+
+interface Model {
+  step: number;
+  /** The uids that have an account. */
+  assigned: number[];
+  users: Record<number, User>;
+  /** The backups that the folder lists. */
+  backups: { readonly file: string; readonly model: Model }[];
+}
+
+const ACTIONS = ['join', 'start', 'finish', 'password', 'bookmark', 'off', 'wipe', 'delete', 'leave'] as const;
+const actions = fc.array(
+  fc.record({
+    kind: fc.constantFrom(
+      ...ACTIONS,
+      'join',
+      'start',
+      'finish',
+      'finish',
+      'password',
+      'password',
+      'password',
+      'password',
+    ),
+    pick: fc.nat(999),
+  }),
+  { minLength: 8, maxLength: 16 },
+);
+const round = fc.record({
+  before: actions,
+  after: actions,
+  backup: fc.nat(2),
+  keepsPasswords: fc.boolean(),
+  loss: fc.constantFrom('none', 'none', 'none', 'none', 'damage', 'records', 'accounts'),
+});
+type Round = typeof round extends fc.Arbitrary<infer Value> ? Value : never;
+
+const newUser = (): User => ({ storage: { passwords: {} }, history: [], deletedAt: 0 });
+const hasData = ({ meta }: Storage) => meta !== undefined;
+
+interface Actor {
+  readonly uid: number;
+  readonly user: User;
+  readonly step: number;
+  readonly database: DatabaseSync;
+  readonly writer: StorageWriter;
+}
+
+/** Runs a device's action on the real store and on the model. A device that finds no data starts afresh. */
+function actAsDevice({ uid, user, step, database, writer }: Actor, { kind, pick }: Round['before'][number]): void {
+  const write = (collection: string, id: string, payload: unknown) =>
+    writer.write({ uid, collection }, [record(id, JSON.stringify(payload))]);
+  const setMeta = (meta: keyof typeof META) => {
+    write('meta', 'global', META[meta]);
+    database.exec(`DELETE FROM leases WHERE uid = ${uid}`);
+    if (meta === 'unfinished') database.exec(`INSERT INTO leases VALUES (${uid}, '{}')`);
+    user.storage.meta = meta;
+  };
+  const addVersions = (...payloads: (number | undefined)[]) =>
+    user.history.push(...payloads.filter((payload) => payload !== undefined));
+  const { passwords, keys, meta } = user.storage;
+
+  if (kind === 'wipe' || kind === 'start' || meta === undefined) {
+    writer.deleteCollections(uid);
+    addVersions(...Object.values(passwords), keys);
+    user.storage = { passwords: {} };
+    if (kind === 'wipe') return;
+    setMeta(pick % 3 === 0 ? 'unfinished' : 'on');
+    write('crypto', 'keys', step);
+    user.storage.keys = step;
+  } else if (kind === 'off') {
+    writer.deleteCollections(uid, 'passwords');
+    addVersions(...Object.values(passwords));
+    user.storage.passwords = {};
+    setMeta('off');
+  } else if (kind === 'finish') setMeta('on');
+  else if (kind === 'password' && meta !== 'off') {
+    const id = `id${pick % 3}`;
+    write('passwords', id, step);
+    addVersions(passwords[id]);
+    passwords[id] = step;
+  } else {
+    write('bookmarks', 'a', step);
+    user.storage.bookmark = step;
+  }
+}
+
+/** @returns undefined if all users have left */
+function pickUser(box: StoppedBox, model: Model, { kind, pick }: Round['before'][number]): number | undefined {
+  const wantsNewUser = kind === 'join' || model.assigned.length === 0;
+  if (!wantsNewUser || Object.keys(model.users).length >= USERS_MAX)
+    return model.assigned[pick % model.assigned.length];
+  box.addSyncUser(model.step, `user${model.step}`);
+  model.assigned.push(model.step);
+  return model.step;
+}
+
+async function act(box: StoppedBox, model: Model, choices: Round['before']): Promise<void> {
+  const database = openRecords(join(box.folder, 'records.sqlite'));
+  const options = { address: 'a', quotaBytes: undefined, passwordHistoryDays: 30, now: () => Date.now() / 10 };
+  const { writer, admin } = createSqliteStore(database, options);
+  for (const choice of choices) {
+    const step = ++model.step;
+    const uid = pickUser(box, model, choice);
+    if (uid === undefined) continue;
+    const user = model.users[uid] ?? newUser();
+    model.users[uid] = user;
+    database.prepare('INSERT OR IGNORE INTO owners VALUES (?, ?)').run(uid, `user${uid}`);
+    if (choice.kind === 'delete') {
+      await admin.deleteData(uid, { isByUser: true });
+      model.users[uid] = { ...newUser(), deletedAt: step };
+    } else if (choice.kind === 'leave' && choice.pick % 3 === 0) {
+      await admin.deleteData(uid);
+      box.rows(`UPDATE users SET nodeid = 0 WHERE uid = ${uid}`);
+      model.users[uid] = { ...newUser(), deletedAt: user.deletedAt };
+      model.assigned = model.assigned.filter((other) => other !== uid);
+    } else actAsDevice({ uid, user, step, database, writer }, choice);
+  }
+  await admin.close();
+}
+
+/** Changes the model as a restore should. @returns the uids under each line of the plan */
+function restoreModel(model: Model, backup: Model, one: Round): Record<string, number[]> {
+  const plan: Record<string, number[]> = {};
+  if (one.loss === 'accounts') Object.assign(model, { assigned: [...backup.assigned], backups: [] });
+  for (const uid of Object.keys({ ...backup.users, ...model.users }).map(Number)) {
+    const old = structuredClone(backup.users[uid] ?? newUser());
+    const user = (one.loss === 'records' ? undefined : model.users[uid]) ?? { ...newUser(), deletedAt: old.deletedAt };
+    model.users[uid] = user;
+    if (one.loss === 'damage') {
+      user.history = [];
+      delete user.storage.bookmark;
+    }
+    const lines = model.assigned.includes(uid)
+      ? restoreUser(user, old.storage, { ...one, backupStep: backup.step })
+      : dropUser(user, old.storage, one);
+    for (const line of lines) plan[line] = [...(plan[line] ?? []), uid];
+  }
+  return plan;
+}
+
+function dropUser(user: User, old: Storage, { loss }: Round): string[] {
+  const lines = user.history.length > 0 ? ['Present password history is LOST'] : [];
+  if (loss === 'accounts' && hasData(user.storage) && !hasData(old))
+    lines.push("Present Sync data is LOST, because the backup's accounts do not know it");
+  else if (hasData(user.storage) || hasData(old))
+    lines.push('Sync data is not restored, because its account is deleted or has other storage');
+  Object.assign(user, { storage: { passwords: {} }, history: [] });
+  return lines;
+}
+
+function restoreUser(user: User, old: Storage, options: Round & { readonly backupStep: number }): string[] {
+  const present = user.storage;
+  const lines = user.history.length > 0 ? ['Present password history stays'] : [];
+  const stays = (reason: string) => [...lines, `Present Sync data stays, because ${reason}`];
+  if (!hasData(old)) return hasData(present) ? stays('the backup has none') : lines;
+  if (user.deletedAt > options.backupStep) return stays('the user chose "Delete synced data" after the backup');
+  if (old.meta === 'unfinished' && hasData(present)) return stays('the backup caught the first sync unfinished');
+  user.storage = old;
+  if (present.keys !== undefined && present.keys !== old.keys && user.history.length > 0)
+    user.history.push(present.keys);
+  return [...lines, 'Sync data comes from the backup', ...mergePasswords(old, present, options)];
+}
+
+function mergePasswords(restored: Storage, present: Storage, { keepsPasswords }: Round): string[] {
+  if (present.meta === 'off' && restored.meta !== 'off') {
+    if (!keepsPasswords) return ["Sync of passwords is turned on again, with the backup's passwords"];
+    Object.assign(restored, { meta: 'off', passwords: {} });
+    return ['Sync of passwords stays off'];
+  }
+  const newer = Object.entries(present.passwords).filter(([id, step]) => step > (restored.passwords[id] ?? 0));
+  if (newer.length === 0) return [];
+  if (present.keys !== restored.keys)
+    return ["Newer saved passwords are LOST, because the backup's Sync keys do not decrypt them"];
+  if (!keepsPasswords) return ['Newer saved passwords are LOST, and deleted ones come back'];
+  Object.assign(restored.passwords, Object.fromEntries(newer));
+  return ['Newer saved passwords stay'];
+}
+
+function parsePlan(stdout: string): Record<string, number[]> {
+  const groups = [...stdout.matchAll(/^ {2}(.+) \(\d+ users?\):\n {4}(.+)$/gm)];
+  const uidsOf = (names = '') => names.split(', ').map((name) => Number(/\d+$/.exec(name)));
+  return Object.fromEntries(groups.map(([, line, names]) => [line, uidsOf(names)]));
+}
+
+function toStorage(rows: readonly Record<string, unknown>[]): Storage {
+  const storage: Storage = { passwords: {} };
+  for (const { name, id, payload } of rows) {
+    const value = JSON.parse(String(payload));
+    if (name === 'passwords') storage.passwords[String(id)] = value;
+    else if (name !== 'meta') storage[name === 'crypto' ? 'keys' : 'bookmark'] = value;
+    else {
+      const states = Object.keys(META) as (keyof typeof META)[];
+      const text = JSON.stringify({ ...value, syncID: 'id' });
+      storage.meta = states.find((state) => JSON.stringify(META[state]) === text);
+    }
+  }
+  return storage;
+}
+
+function expectModel(box: StoppedBox, model: Model): void {
+  using database = new DatabaseSync(join(box.folder, 'records.sqlite'));
+  const selectRecords = database.prepare(
+    'SELECT name, id, payload FROM collections JOIN records ON collection = number WHERE uid = ?',
+  );
+  const selectVersions = database.prepare(
+    'SELECT payload FROM passwordHistories JOIN passwordVersions ON history = number WHERE uid = ?',
+  );
+  for (const [uid, expected] of Object.entries(model.users)) {
+    const storage = toStorage(selectRecords.all(uid));
+    const history = selectVersions.all(uid).map(({ payload }) => Number(payload));
+    expect({ uid, storage, history: history.sort() }).toEqual({
+      uid,
+      storage: expected.storage,
+      history: expected.history.toSorted(),
+    });
+  }
+  expect(database.prepare(WRONG_SIZES).all()).toEqual([]);
+}
+
+test.each([SEED, SEED + 1, SEED + 2])(
+  'the plan and the result of each restore equal the model (seed %i)',
+  async (seed) => {
+    const root = tempDir(memoryTmpdir());
+    const box = await makeStoppedBox(join(root, 'data'));
+    const model: Model = { step: 0, assigned: [], users: {}, backups: [] };
+    using _clock = jest.spyOn(Date, 'now').mockImplementation(() => 1_800_000_000_000 + model.step * 1000);
+    for (const one of fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true })) {
+      await act(box, model, one.before);
+      const newest = { file: join(root, `${model.step}.tar.gz`), model: structuredClone({ ...model, backups: [] }) };
+      await command('backup', newest.file, '--data', box.folder);
+      model.backups.unshift(newest);
+      await act(box, model, one.after);
+
+      if (one.loss === 'records' || one.loss === 'accounts') rmSync(join(box.folder, `${one.loss}.sqlite`));
+      if (one.loss === 'damage') {
+        using database = new DatabaseSync(join(box.folder, 'records.sqlite'));
+        database.exec('DROP INDEX recordsById');
+      }
+      const backup = model.backups[one.backup] ?? newest;
+      const option = one.keepsPasswords ? '--keep-passwords' : '--no-keep-passwords';
+      const { stdout } = await command('restore', backup.file, '--data', box.folder, option);
+      expect(parsePlan(stdout)).toEqual(restoreModel(model, backup.model, one));
+      expectModel(box, model);
+    }
+  },
+  120_000,
+);
