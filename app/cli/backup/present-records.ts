@@ -54,7 +54,8 @@ async function open(options: PresentOptions, scratch: Record<'copy' | 'salvage',
   if ((await findLostLog(file)) !== undefined) return { state: 'damaged' };
   const makeWritable = async () => {
     const { size } = statSync(file);
-    if (options.mayMigrate && (await measureFreeSpace(dirname(scratch.copy))) < size) return file;
+    // The data that stays is copied once more, into the staged database.
+    if (options.mayMigrate && (await measureFreeSpace(dirname(scratch.copy))) < 2 * size) return file;
     await checkFreeSpace(dirname(scratch.copy), size);
     await copyDatabase(file, scratch.copy);
     return scratch.copy;
