@@ -54,7 +54,13 @@ export function withLease(users: UserOperations): LeasedOperations {
     return permit.ignoresRecord ? undefined : yield* users.record({ ...target, leaseUpdate }, id);
   }
   function* readCollections(caller: Caller, knownModified: number | undefined, permit: Permit) {
-    const leaseUpdate = yield* storeLease(caller, permit);
+    let leaseUpdate = permit.leaseUpdate && unchanged(permit.leaseUpdate.expected);
+    try {
+      leaseUpdate = yield* storeLease(caller, permit);
+    } catch (error) {
+      // Devices can still download from a full disk. The token stays untrusted, which costs a deletion one 503 at most.
+      if (error instanceof LeaseChanged) throw error;
+    }
     return yield* users.collections({ ...caller, leaseUpdate }, knownModified);
   }
   return {

@@ -8,7 +8,7 @@ import { expect, test } from '@jest/globals';
 import { STALLED_MS } from '../../../../app/platform/connection-limit.ts';
 import { LEASE_WAIT_MS } from '../../../../app/services/syncstorage/lease/wait.ts';
 import { until } from '../../../../tools/waiting.ts';
-import { authorizationOf, openStorageService, tokenOf } from './support/storage-service.ts';
+import { authorizationOf, openStorageService, START, tokenOf } from './support/storage-service.ts';
 
 /** The default of nginx and of AWS load balancers, and the lowest `idleTimeoutSeconds` of an environment. */
 const PROXY_TIMEOUT_MS = 60_000;
@@ -75,4 +75,24 @@ test.each([
   const takeover = await service.user(7, { salt: 'second' })('PUT', META, start);
   const [response] = (await once(upload.end('"payload":"first"}]'), 'response')) as [IncomingMessage];
   expect([takeover.status, response.resume().statusCode]).toEqual(expected);
+});
+
+test('after a takeover, a new token can read the collections of a database that cannot be written', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const clock = { ms: START };
+  const service = openStorageService({ clock });
+  cleanup.defer(service.close);
+  const put = (salt: string, path: string, payload: string) =>
+    service.user(7, { salt })('PUT', path, { body: { payload } });
+  await put('first', META, '{"syncID":"a"}');
+  await put('first', '/storage/clients/a', 'client');
+  clock.ms += 60_000;
+  await service.user(7, { salt: 'second' })('GET', META);
+  await service.user(7, { salt: 'second' })('DELETE', '');
+  await put('second', META, '{"syncID":"b"}');
+  await put('second', META, '{"syncID":"b","engines":{"passwords":{"version":1,"syncID":"c"}}}');
+
+  service.database.exec('PRAGMA query_only = ON');
+  const response = await service.user(7, { salt: 'renewed' })('GET', '/info/collections');
+  expect(response).toMatchObject({ status: 200, json: { meta: expect.any(Number) } });
 });
