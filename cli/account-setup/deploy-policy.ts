@@ -134,7 +134,6 @@ const ROLE_ACTIONS = [
   'iam:UpdateRole',
   'iam:UpdateRoleDescription',
 ];
-const ROLLBACK_ACTIONS = ['iam:DeleteRole', 'iam:DeleteRolePolicy', 'iam:DetachRolePolicy', 'iam:List*RolePolicies'];
 const PROFILE_ACTIONS = [
   'iam:AddRoleToInstanceProfile',
   'iam:CreateInstanceProfile',
@@ -165,10 +164,6 @@ const LINKED_ROLES = 'arn:aws:iam::*:role/aws-service-role/*';
 
 /** IAM's size limit for a managed policy, excluding whitespace. */
 export const DEPLOY_POLICY_CHARACTERS_MAX = 6144;
-/** Room for the statements that require the boundary, and for one more region. */
-const RESERVED_CHARACTERS = 700;
-/** A deploy works without this statement, so it is left out where the policy might not fit otherwise. */
-const ROLLBACK_SID = 'DeleteMissingRoles';
 
 /**
  * Builds one policy that is valid in every account of the given stacks.
@@ -189,10 +184,8 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
     ...dataPlaneStatements(stacks),
     { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: ACCOUNT_WIDE_ACTIONS, Resource: '*' },
   ];
-  const isCrowded = JSON.stringify(statements).length > DEPLOY_POLICY_CHARACTERS_MAX - RESERVED_CHARACTERS;
-  const fitting = statements.filter(({ Sid }) => !(isCrowded && Sid === ROLLBACK_SID));
   // IAM rejects a statement without actions, and the release stacks use no global service.
-  return { ...policy([]), Statement: fitting.filter(({ Action }) => Action.length > 0) };
+  return { ...policy([]), Statement: statements.filter(({ Action }) => Action.length > 0) };
 }
 
 /** CloudFormation must read the master password of an Aurora cluster, but no other secret. */
@@ -237,7 +230,7 @@ export function deployPolicyText(stacks: readonly AssembledStack[]): string {
 /** Limits IAM actions to roles named after these stacks, and `PassRole` to the services that the templates trust. */
 function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
   // To keep the policy within IAM's size limit, list only the stacks that contain a resource of this type.
-  const patternsOf = (entries: readonly StackResource[]) => unique(entries.map((entry) => arnPattern(entry)));
+  const patternsOf = (entries: readonly StackResource[]) => unique(entries.map(arnPattern));
   const roles = patternsOf(resourcesOf(stacks, ROLE));
   const profiles = patternsOf(resourcesOf(stacks, INSTANCE_PROFILE));
   const bakingStacks = stacks.filter((stack) => resourcesOf([stack], BAKE_INFRASTRUCTURE).length > 0);
@@ -259,17 +252,15 @@ function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyState
 
 /**
  * IAM cannot know the path of a role or profile that does not exist, and authorizes such a call by the name alone.
- * CloudFormation must get "not found" when it checks for one, and when it rolls back a role's failed creation.
+ * CloudFormation must get "not found" when it checks for one. The policy has no room to allow deleting them too.
  */
 function missingRoleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
-  const withPath = resourcesOf(stacks, ROLE, INSTANCE_PROFILE).filter(({ resource }) => pathOf(resource) !== '/');
-  if (withPath.length === 0) return [];
-  const roles = unique(withPath.filter(({ resource }) => resource.Type === ROLE).map((role) => arnPattern(role, '/')));
-  const lookUp = { Sid: 'LookUpMissingRoles', ...allowed(['iam:GetInstanceProfile', 'iam:GetRole'], ['*']) };
-  return roles.length === 0 ? [lookUp] : [lookUp, { Sid: ROLLBACK_SID, ...allowed(ROLLBACK_ACTIONS, roles) }];
+  const hasPath = resourcesOf(stacks, ROLE, INSTANCE_PROFILE).some(({ resource }) => pathOf(resource) !== '/');
+  return hasPath ? [{ Sid: 'LookUpMissingRoles', ...allowed(['iam:GetInstanceProfile', 'iam:GetRole'], ['*']) }] : [];
 }
 
-function arnPattern({ stack, resource }: StackResource, path = pathOf(resource) ?? '/'): string {
+function arnPattern({ stack, resource }: StackResource): string {
+  const path = pathOf(resource) ?? '/';
   return `arn:aws:iam::*:${resource.Type === ROLE ? 'role' : 'instance-profile'}${path}${rolePrefixOf(stack)}*`;
 }
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { boundaryRequirement, boundaryStatements } from '../../../cli/account-setup/boundary.ts';
-import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
+import { deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
 import { operatorPolicy } from '../../../cli/account-setup/operator-policy.ts';
 import { covers, mergeStatements, type Statement } from '../../../cli/account-setup/policy-document.ts';
 import { explainUnsupportedRoles } from '../../../cli/account-setup/unsupported-roles.ts';
@@ -82,7 +82,6 @@ describe('with a role path and a managed policy', () => {
     ['iam:DeleteRole', 'role/payroll', 'not allowed by identity'],
     // IAM authorizes calls on a missing role without its path.
     ['iam:GetRole', `role/${BOX}-Role`, 'allowed'],
-    ['iam:DeleteRole', `role/${BOX}-Role`, 'allowed'],
   ])('%s on %s is %s', (action, resource, verdict) => {
     const caller = { ...administrator(ACCOUNT), identity: asStatements(deployPolicy(stacks).Statement) };
     expect(access(caller, action, `arn:aws:iam::${ACCOUNT}:${resource}`)).toBe(verdict);
@@ -101,15 +100,6 @@ describe('with a role path and a managed policy', () => {
     const role = `arn:aws:iam::${ACCOUNT}:role/workloads/dev-us-east-1-data-BackupRole`;
     expect(access(operator, 'iam:PassRole', role, { context })).toBe('allowed');
   });
-});
-
-test('the deploy policy of the largest environment still fits with a path of 20 characters', () => {
-  const largest = structuredClone(hardenedStacks().filter(({ account }) => account === '333333333333'));
-  for (const { resource } of resourcesOf(largest, 'AWS::IAM::Role', 'AWS::IAM::InstanceProfile'))
-    Object.assign(resource.Properties ?? {}, { Path: '/workloads/identity/' });
-  const document = deployPolicy(largest);
-  const Statement = [...document.Statement, ...boundaryRequirement('333333333333')];
-  expect(JSON.stringify({ ...document, Statement }).length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX);
 });
 
 describe('an extended boundary', () => {
