@@ -48,6 +48,9 @@ test('every runbook entry belongs to an alarm or a budget', () => {
   expect(entries.map(({ heading }) => heading).filter((heading) => !linked.has(anchorOf(heading)))).toEqual([]);
 });
 
+test("no command builds a role's ARN from its name, which would omit security.rolePath", () =>
+  expect(text.match(/arn:aws:iam::\S*:role\/\S*/g)).toBeNull());
+
 test('runbook entries have unique anchors', () => {
   const anchors = entries.map(({ heading }) => anchorOf(heading));
   expect(new Set(anchors).size).toBe(anchors.length);
