@@ -1,7 +1,8 @@
 /** Reads the properties of a template's IAM roles that the generated policies depend on. */
 
 import { type BoundaryGrant, ROLE_METADATA } from '../../lib/names.ts';
-import { asArray, asObject, type Resource, type StackResource, type TemplateValue } from './assembly.ts';
+import type { Resource, StackResource } from './assembly.ts';
+import { knownText } from './values.ts';
 
 export const ROLE = 'AWS::IAM::Role';
 export const INSTANCE_PROFILE = 'AWS::IAM::InstanceProfile';
@@ -24,19 +25,6 @@ export function boundaryGrantsOf({ Metadata: metadata }: Resource): readonly Bou
 
 /** The ARNs of a role's managed policies, with undefined for one that only CloudFormation can resolve. */
 export function managedPoliciesOf({ stack, resource }: StackResource): readonly (string | undefined)[] {
-  const pseudoParameters: Readonly<Record<string, string>> = {
-    'AWS::AccountId': stack.account,
-    'AWS::Partition': 'aws',
-    'AWS::Region': stack.region,
-  };
-  const resolve = (value: TemplateValue): string | undefined => {
-    if (typeof value === 'string') return value.includes('{{resolve:') ? undefined : value;
-    const { Ref: ref, 'Fn::Join': join } = asObject(value);
-    if (join === undefined) return pseudoParameters[String(ref)];
-    const [separator, parts] = asArray(join);
-    const texts = Array.isArray(parts) ? parts.map(resolve) : [undefined];
-    return texts.includes(undefined) ? undefined : texts.join(String(separator));
-  };
   const arns = resource.Properties?.['ManagedPolicyArns'] ?? [];
-  return Array.isArray(arns) ? arns.map(resolve) : [undefined];
+  return Array.isArray(arns) ? arns.map((arn) => knownText(arn, stack)) : [undefined];
 }

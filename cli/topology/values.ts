@@ -90,6 +90,17 @@ export function createValueResolver(stacks: readonly AssembledStack[]): ValueRes
   return { target, text };
 }
 
+/** Renders a value as text, or returns undefined if only CloudFormation can resolve it. */
+export function knownText(value: TemplateValue, stack: AssembledStack): string | undefined {
+  try {
+    const text = typeof value === 'string' ? value : createValueResolver([stack]).text(value, stack);
+    return /<|\{\{resolve:/.test(text) ? undefined : text;
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
+}
+
 interface ValueInStack {
   readonly value: TemplateValue;
   readonly stack: AssembledStack;
