@@ -3,15 +3,8 @@
 import { hash } from 'node:crypto';
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { type BoundaryGrant, boundaryArn } from '../../lib/names.ts';
-import {
-  type AssembledStack,
-  asArray,
-  asObject,
-  referredId,
-  resourcesOf,
-  type StackResource,
-} from '../topology/assembly.ts';
-import { boundaryGrantsOf, managedPoliciesOf } from '../topology/role-settings.ts';
+import { type AssembledStack, resourcesOf, type StackResource } from '../topology/assembly.ts';
+import { boundaryGrantsOf, inlineStatementsOf, managedPoliciesOf } from '../topology/role-settings.ts';
 import { matches, type Statement } from './policy-document.ts';
 
 export const BOUNDARY_FILE = 'docs/permissions-boundary.json';
@@ -152,13 +145,8 @@ export function knownActionsOf(policyArn: string): readonly string[] | undefined
 }
 
 /** The actions that a role's inline policies allow, with undefined for `NotAction` and for a deploy-time value. */
-export function inlineActionsOf({ stack, id, resource }: StackResource): readonly (string | undefined)[] {
-  // The CDK's grants create such resources.
-  const separatePolicies = resourcesOf([stack], 'AWS::IAM::Policy', 'AWS::IAM::RolePolicy')
-    .map((entry) => entry.resource.Properties ?? {})
-    .filter(({ Roles: roles, RoleName: name }) => [...asArray(roles), name].some((role) => referredId(role) === id));
-  return [...asArray(resource.Properties?.['Policies']), ...separatePolicies]
-    .flatMap((inlinePolicy) => [asObject(asObject(inlinePolicy)['PolicyDocument'])['Statement']].flat().map(asObject))
+export function inlineActionsOf(role: StackResource): readonly (string | undefined)[] {
+  return inlineStatementsOf(role)
     .flatMap(({ Effect: effect, Action: action }) => (effect === 'Allow' ? [action].flat() : []))
     .map((action) => (typeof action === 'string' ? action : undefined));
 }

@@ -110,6 +110,12 @@ function boundaryReasons(role: StackResource): readonly Reason[] {
       why: 'The permissions boundary would block its actions.',
       way: ['List the actions that you need in security.boundaryAllows, or set that field to [] if you need none.'],
     });
+  if (inlineActionsOf(role).some((action) => action?.startsWith('*')))
+    reasons.push({
+      what: 'has an inline policy that allows the actions of every service',
+      why: 'The permissions boundary would have to allow them too, for all roles.',
+      way: ['List the actions that the role needs.'],
+    });
   if (grants === undefined && inlineActionsOf(role).includes(undefined))
     reasons.push({
       what: 'has an inline policy that does not list its actions as literals',

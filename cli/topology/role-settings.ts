@@ -1,7 +1,15 @@
 /** Reads the properties of a template's IAM roles that the generated policies depend on. */
 
 import { type BoundaryGrant, ROLE_METADATA } from '../../lib/names.ts';
-import type { Resource, StackResource } from './assembly.ts';
+import {
+  asArray,
+  asObject,
+  type Properties,
+  type Resource,
+  referredId,
+  resourcesOf,
+  type StackResource,
+} from './assembly.ts';
 import { knownText } from './values.ts';
 
 export const ROLE = 'AWS::IAM::Role';
@@ -27,4 +35,14 @@ export function boundaryGrantsOf({ Metadata: metadata }: Resource): readonly Bou
 export function managedPoliciesOf({ stack, resource }: StackResource): readonly (string | undefined)[] {
   const arns = resource.Properties?.['ManagedPolicyArns'] ?? [];
   return Array.isArray(arns) ? arns.map((arn) => knownText(arn, stack)) : [undefined];
+}
+
+/** The statements of a role's inline policies, including those that are resources of their own, as the CDK's grants are. */
+export function inlineStatementsOf({ stack, id, resource }: StackResource): readonly Properties[] {
+  const separatePolicies = resourcesOf([stack], 'AWS::IAM::Policy', 'AWS::IAM::RolePolicy')
+    .map((entry) => entry.resource.Properties ?? {})
+    .filter(({ Roles: roles, RoleName: name }) => [...asArray(roles), name].some((role) => referredId(role) === id));
+  return [...asArray(resource.Properties?.['Policies']), ...separatePolicies].flatMap((inlinePolicy) =>
+    [asObject(asObject(inlinePolicy)['PolicyDocument'])['Statement'] ?? []].flat().map(asObject),
+  );
 }

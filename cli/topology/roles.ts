@@ -10,6 +10,7 @@ import {
   type StackResource,
   type TemplateValue,
 } from './assembly.ts';
+import { inlineStatementsOf } from './role-settings.ts';
 import type { Target, ValueResolver } from './values.ts';
 
 export interface Statement {
@@ -47,16 +48,29 @@ export function readRoles(
   return resourcesOf(stacks, 'AWS::IAM::Role').map((entry) => {
     const properties = entry.resource.Properties ?? {};
     const read = (document: TemplateValue | undefined) =>
-      readStatements(document, entry.stack, values, formatReference);
+      readStatements(document, entry.stack, withJsonFallback(values), formatReference);
     return {
       ...entry,
       key: keyOf(entry),
       description: String(properties['Description'] ?? entry.id),
       trusted: read(properties['AssumeRolePolicyDocument']),
-      statements: asArray(properties['Policies']).flatMap((policy) => read(asObject(policy)['PolicyDocument'])),
+      statements: read({ Statement: [...inlineStatementsOf(entry)] }),
       managedPolicies: asArray(properties['ManagedPolicyArns']).map((arn) => values.text(arn, entry.stack)),
     };
   });
+}
+
+/** A project's own statement may use any intrinsic function, or import a value from one of its other stacks. */
+function withJsonFallback(values: ValueResolver): ValueResolver {
+  const text: ValueResolver['text'] = (value, ...rest) => {
+    try {
+      return values.text(value, ...rest);
+    } catch (error) {
+      if (error instanceof RangeError) return JSON.stringify(value);
+      throw error;
+    }
+  };
+  return { ...values, text };
 }
 
 /** A resource-based policy. */

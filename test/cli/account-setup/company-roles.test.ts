@@ -10,7 +10,7 @@ import type { Context } from '../../../cli/deploy/context.ts';
 import { readSources } from '../../../cli/deploy/sources.ts';
 import { writeAssembly } from '../../../cli/deploy/write-assembly.ts';
 import { findRoleRefusals } from '../../../cli/guard/roles.ts';
-import { readAssembly, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
+import { readAssembly, resourcesOf, stacksOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { createTopology } from '../../../lib/stacks/topology.ts';
 import { readEnvironments } from '../../../regions/environments.ts';
 import type { Environment } from '../../../regions/schema.ts';
@@ -174,14 +174,24 @@ describe('a change by an Aspect', () => {
     expect(refusedIn(deployVerdicts(after, asStatements(deployPolicy(after).Statement)))).toEqual([]);
   });
 
-  test('is followed by the boundary if it adds an inline policy as a resource of its own', () => {
-    const after = changedStacks(plain, BOX, (template) => {
+  const withGrant = (Action: string, Resource: TemplateValue, from = plain) =>
+    changedStacks(from, BOX, (template) => {
       const Roles = [{ Ref: idOf(template, 'AWS::IAM::Role', 'ssmmessages') }];
-      const PolicyDocument = { Statement: [{ Effect: 'Allow', Action: 'xray:PutTraceSegments', Resource: '*' }] };
+      const PolicyDocument = { Statement: [{ Effect: 'Allow', Action, Resource }] };
       template.Resources['Grant'] = { Type: 'AWS::IAM::Policy', Properties: { Roles, PolicyDocument } };
     });
-    expect(boundaryStatements(after)[0]?.Action).toContain('xray:PutTraceSegments');
-  });
+
+  test.each(['*', { 'Fn::ImportValue': 'Traces' }])(
+    'is followed by the boundary and the review if it adds a separate inline policy on %j',
+    (resource) => {
+      const after = withGrant('xray:PutTraceSegments', resource);
+      expect(boundaryStatements(after)[0]?.Action).toContain('xray:PutTraceSegments');
+      expect(sectionsOf(reviewText(plain, after))['IAM permissions']?.join()).toContain('xray:PutTraceSegments');
+    },
+  );
+
+  test('is refused if it would open the boundary to every action', () =>
+    expect(explainUnsupportedRoles(withGrant('*', '*'))).toContain('allows the actions of every service'));
 
   test('is refused if it adds an IAM resource that the deploy policy cannot create', () => {
     const after = changedStacks(plain, BOX, ({ Resources }) => {
