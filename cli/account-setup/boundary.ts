@@ -133,6 +133,24 @@ export function boundaryGrants(stacks: readonly AssembledStack[]): readonly Boun
   return [...new Map(grants.map((grant) => [JSON.stringify(grant), grant])).values()];
 }
 
+/** Whether the boundary's scopes and `grants` certainly exclude the resource. Both arguments may have wildcards. */
+export function isOutOfScope(action: string, arn: string, grants: readonly BoundaryGrant[]): boolean {
+  const scope = SCOPES.find(({ service }) => action.startsWith(`${service}:`));
+  if (scope === undefined) return false;
+  const granted = grants.filter(({ actions }) => actions.some((other) => mayOverlap(other, action)));
+  // The region and the account are ignored. An ARN that ends before its resource part overlaps with any other.
+  const resourcePart = (pattern: string) => pattern.split(':').slice(5).join(':');
+  return [...scope.resources, ...granted.flatMap(({ resources }) => resources)].every(
+    (other) => !mayOverlap(resourcePart(other), resourcePart(arn)),
+  );
+}
+
+/** Compares two patterns up to their first wildcards or policy variables, so only `false` is certain. */
+function mayOverlap(left: string, right: string): boolean {
+  const prefixOf = (pattern: string) => pattern.toLowerCase().replace(/[*?$].*/, '');
+  return prefixOf(left).startsWith(prefixOf(right)) || prefixOf(right).startsWith(prefixOf(left));
+}
+
 /** A deploy merges statements by `Sid`, so a shared one would allow one entry's actions on another's resources. */
 function grantStatement({ actions, resources }: BoundaryGrant): PolicyStatement {
   const digest = hash('sha256', JSON.stringify([actions, resources]));

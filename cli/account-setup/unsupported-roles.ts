@@ -1,16 +1,24 @@
 /** Finds changes of IAM resources, usually by an Aspect, that the generated policies cannot follow. */
 
 import { roleNamePrefix } from '../../lib/names.ts';
-import { type AssembledStack, keyOf, resourcesOf, type StackResource } from '../topology/assembly.ts';
+import {
+  type AssembledStack,
+  keyOf,
+  resourcesOf,
+  type StackResource,
+  type TemplateValue,
+} from '../topology/assembly.ts';
 import {
   boundaryGrantsOf,
   configuredPathOf,
   INSTANCE_PROFILE,
+  inlineStatementsOf,
   managedPoliciesOf,
   pathOf,
   ROLE,
 } from '../topology/role-settings.ts';
-import { ESCALATING_ACTIONS, inlineActionsOf, knownActionsOf, rolesByBoundary } from './boundary.ts';
+import { knownText } from '../topology/values.ts';
+import { ESCALATING_ACTIONS, inlineActionsOf, isOutOfScope, knownActionsOf, rolesByBoundary } from './boundary.ts';
 import { matches } from './policy-document.ts';
 
 const GUIDE = 'docs/aws/company-account.md';
@@ -122,5 +130,33 @@ function boundaryReasons(role: StackResource): readonly Reason[] {
       why: 'The permissions boundary would block those actions.',
       way: ['List them in the policy, or in security.boundaryAllows.'],
     });
-  return reasons;
+  return [...reasons, ...blockedStatementReasons(role)];
+}
+
+/** Reports only what the boundary certainly blocks. */
+function blockedStatementReasons(role: StackResource): readonly Reason[] {
+  const grants = boundaryGrantsOf(role.resource) ?? [];
+  const textsOf = (value: TemplateValue = []) => [value].flat().flatMap((item) => knownText(item, role.stack) ?? []);
+  const reasonsFor = (action: string, arns: readonly string[]): readonly Reason[] => {
+    if (matches(ESCALATING_ACTIONS, action))
+      return [
+        {
+          what: `has an inline policy that allows ${action}`,
+          why: 'The permissions boundary always denies that action, whatever security.boundaryAllows lists.',
+          way: ['Remove the action, or use a boundary of your own.'],
+        },
+      ];
+    return arns
+      .filter((arn) => isOutOfScope(action, arn, grants))
+      .map((arn) => ({
+        what: `has an inline policy that allows ${action} on ${arn}`,
+        why: "The permissions boundary allows only this project's buckets and secrets.",
+        way: ['Add the action and the resource to security.boundaryAllows.'],
+      }));
+  };
+  return inlineStatementsOf(role)
+    .filter(({ Effect: effect }) => effect === 'Allow')
+    .flatMap(({ Action: actions, Resource: resources }) =>
+      textsOf(actions).flatMap((action) => reasonsFor(action, textsOf(resources))),
+    );
 }

@@ -102,6 +102,9 @@ describe('with a role path and a managed policy', () => {
   });
 });
 
+test("the boundary blocks no statement of the stacks' own roles", () =>
+  expect(explainUnsupportedRoles(hardenedStacks())).toBeUndefined());
+
 describe('an extended boundary', () => {
   const verdictUnder = (boundary: unknown, action: string, resource: string) =>
     access({ ...administrator(ACCOUNT), boundary: asStatements(boundary) }, action, resource, {
@@ -188,6 +191,21 @@ describe('a change by an Aspect', () => {
       expect(boundaryStatements(after)[0]?.Action).toContain('xray:PutTraceSegments');
       expect(sectionsOf(reviewText(plain, after))['IAM permissions']?.join()).toContain('xray:PutTraceSegments');
     },
+  );
+
+  test.each([
+    ['s3:GetObject', 'arn:aws:s3:::agents/*'],
+    ['secretsmanager:GetSecretValue', `arn:aws:secretsmanager:us-east-1:${ACCOUNT}:secret:agent-??????`],
+    ['sts:AssumeRole', `arn:aws:iam::${ACCOUNT}:role/agent`],
+  ])('is refused if the boundary would block its %s on %s', (action, arn) =>
+    expect(explainUnsupportedRoles(withGrant(action, arn))).toMatch(
+      new RegExp(`BoxMachineRole\\w+ has an inline policy that allows ${action}.*security.boundaryAllows`),
+    ),
+  );
+
+  test.each(['arn:aws:s3:::agents/falcon.deb', 'arn:aws:s3:::picl-idp-dev-logs/*', '*', { Ref: 'Bucket' }])(
+    'is followed if the extended boundary may allow its read of %j',
+    (resource) => expect(explainUnsupportedRoles(withGrant('s3:GetObject', resource, stacks))).toBeUndefined(),
   );
 
   test('is refused if it would open the boundary to every action', () =>
