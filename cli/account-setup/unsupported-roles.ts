@@ -1,6 +1,7 @@
 /** Finds changes of IAM resources, usually by an Aspect, that the generated policies cannot follow. */
 
 import { roleNamePrefix } from '../../lib/names.ts';
+import { readOptionalJson } from '../project/root.ts';
 import {
   type AssembledStack,
   keyOf,
@@ -22,6 +23,8 @@ import { ESCALATING_ACTIONS, inlineActionsOf, isOutOfScope, knownActionsOf, role
 import { matches } from './policy-document.ts';
 
 const GUIDE = 'docs/aws/company-account.md';
+/** A context key in `cdk.json`, so that it applies to every command and in CI. */
+const CHECK_KEY = 'picl-idp:check-roles';
 const LINES_MAX = 10;
 /** The deploy policy allows managing these. An inline policy needs only the permissions for its role. */
 const SUPPORTED_TYPES = [ROLE, INSTANCE_PROFILE, 'AWS::IAM::Policy', 'AWS::IAM::RolePolicy'];
@@ -31,15 +34,15 @@ interface Reason {
   readonly what: string;
   readonly why: string;
   /** The fix. */
-  readonly way: readonly string[];
+  readonly way: string;
 }
 
-export interface UnsupportedRole extends Reason {
+interface UnsupportedRole extends Reason {
   /** `STACK/LOGICAL-ID`. */
   readonly resource: string;
 }
 
-export function findUnsupportedRoles(stacks: readonly AssembledStack[]): readonly UnsupportedRole[] {
+function findUnsupportedRoles(stacks: readonly AssembledStack[]): readonly UnsupportedRole[] {
   const bounded = new Set(rolesByBoundary(stacks).bounded.map(keyOf));
   return resourcesOf(stacks)
     .filter(({ resource }) => resource.Type.startsWith('AWS::IAM::'))
@@ -49,15 +52,19 @@ export function findUnsupportedRoles(stacks: readonly AssembledStack[]): readonl
     });
 }
 
-/** @returns undefined if the generated policies cover every role. */
+/** @returns undefined if the generated policies cover every role, or if the project has turned the check off. */
 export function explainUnsupportedRoles(stacks: readonly AssembledStack[]): string | undefined {
-  const found = findUnsupportedRoles(stacks);
+  const isChecked: unknown = readOptionalJson('cdk.json').context?.[CHECK_KEY] ?? true;
+  if (typeof isChecked !== 'boolean')
+    return `${CHECK_KEY} in cdk.json: got ${JSON.stringify(isChecked)}, allowed: true or false`;
+  const found = isChecked ? findUnsupportedRoles(stacks) : [];
   if (found.length === 0) return undefined;
-  const lines = found.map(({ resource, what, why, way }) => `  ${resource} ${what}. ${why} ${way.join(' ')}`);
+  const lines = found.map(({ resource, what, why, way }) => `  ${resource} ${what}. ${why} ${way}`);
   return [
     `the generated IAM policies do not cover these resources (${GUIDE}):`,
     ...lines.slice(0, LINES_MAX),
     ...(lines.length > LINES_MAX ? [`  and ${lines.length - LINES_MAX} more`] : []),
+    `If your own policies cover them, set "${CHECK_KEY}": false in the context of cdk.json`,
   ].join('\n');
 }
 
@@ -74,14 +81,14 @@ function deployReasons(entry: StackResource): readonly Reason[] {
     reasons.push({
       what: `is an ${resource.Type}`,
       why: 'The deploy policy allows only roles, their inline policies and instance profiles.',
-      way: ['Create it in a stack of your own.'],
+      way: 'Create it in a stack of your own.',
     });
   const path = pathOf(resource);
   if (path === undefined || (resource.Type === ROLE && path !== configuredPathOf(resource)))
     reasons.push({
       what: path === undefined ? 'has a path that is not a literal' : `has the path ${path}`,
       why: 'The operator policy and the policies of secrets and backups find roles only under security.rolePath.',
-      way: ['Set the path with that field.'],
+      way: 'Set the path with that field.',
     });
   const prefix = roleNamePrefix(stack.name);
   const name = NAME_PROPERTIES.map((property) => resource.Properties?.[property]).find((value) => value !== undefined);
@@ -90,13 +97,13 @@ function deployReasons(entry: StackResource): readonly Reason[] {
     reasons.push({
       what: typeof name === 'string' ? `has the name ${name}` : 'has a name that is not a literal',
       why: "The policies recognize it by the start of its stack's name.",
-      way: [`Remove the name, or start it with ${prefix}.`],
+      way: `Remove the name, or start it with ${prefix}.`,
     });
   if (managedPoliciesOf(entry).some((arn) => arn === undefined || /[*?]/.test(arn)))
     reasons.push({
       what: 'has a managed policy whose ARN is not known before the deploy',
       why: 'The deploy policy lists each policy that CloudFormation may attach.',
-      way: ['Create the policy beforehand, and write its ARN out, as in security.managedPolicies.'],
+      way: 'Create the policy beforehand, and write its ARN out, as in security.managedPolicies.',
     });
   return reasons;
 }
@@ -110,25 +117,25 @@ function boundaryReasons(role: StackResource): readonly Reason[] {
     .map((action) => ({
       what: `asks the permissions boundary for ${action}`,
       why: 'The boundary always denies that action, with which a role could act as another.',
-      way: ['Remove it from security.boundaryAllows.'],
+      way: 'Remove it from security.boundaryAllows.',
     }));
   if (grants === undefined && unknownPolicies.length > 0)
     reasons.push({
       what: `has the managed policy ${unknownPolicies.join(', ')}`,
       why: 'The permissions boundary would block its actions.',
-      way: ['List the actions that you need in security.boundaryAllows, or set that field to [] if you need none.'],
+      way: 'List the actions that you need in security.boundaryAllows, or set that field to [] if you need none.',
     });
   if (inlineActionsOf(role).some((action) => action?.startsWith('*')))
     reasons.push({
       what: 'has an inline policy that allows the actions of every service',
       why: 'The permissions boundary would have to allow them too, for all roles.',
-      way: ['List the actions that the role needs.'],
+      way: 'List the actions that the role needs.',
     });
   if (grants === undefined && inlineActionsOf(role).includes(undefined))
     reasons.push({
       what: 'has an inline policy that does not list its actions as literals',
       why: 'The permissions boundary would block those actions.',
-      way: ['List them in the policy, or in security.boundaryAllows.'],
+      way: 'List them in the policy, or in security.boundaryAllows.',
     });
   return [...reasons, ...blockedStatementReasons(role)];
 }
@@ -143,7 +150,7 @@ function blockedStatementReasons(role: StackResource): readonly Reason[] {
         {
           what: `has an inline policy that allows ${action}`,
           why: 'The permissions boundary always denies that action, whatever security.boundaryAllows lists.',
-          way: ['Remove the action, or use a boundary of your own.'],
+          way: 'Remove the action, or use a boundary of your own.',
         },
       ];
     return arns
@@ -151,7 +158,7 @@ function blockedStatementReasons(role: StackResource): readonly Reason[] {
       .map((arn) => ({
         what: `has an inline policy that allows ${action} on ${arn}`,
         why: "The permissions boundary allows only this project's buckets and secrets.",
-        way: ['Add the action and the resource to security.boundaryAllows.'],
+        way: 'Add the action and the resource to security.boundaryAllows.',
       }));
   };
   return inlineStatementsOf(role)

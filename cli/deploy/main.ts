@@ -26,7 +26,7 @@ import { ACCOUNT_CHECK_NAMES } from './prerequisites.ts';
 import { createReporter } from './report.ts';
 import { planAndRollBack } from './rollback-command.ts';
 import { readSchema } from './schema.ts';
-import { ROLES_CHECK, uncommittedBakeFiles } from './sources.ts';
+import { uncommittedBakeFiles } from './sources.ts';
 import { listRegisteredNodes } from './sync-state.ts';
 
 const RESUME_HINT = 'Stack operations go on in AWS unchecked, so run this again to finish';
@@ -126,13 +126,7 @@ function checkOptions(environment: Environment, { smokeTestRegions, skipCheck }:
     [...servingRegions(environment).map(({ name }) => name), 'none'],
     smokeTestRegions,
   );
-  const checkNames = [
-    ...ACCOUNT_CHECK_NAMES,
-    ...API_RULE_NAMES,
-    NIGHTLY_DELETION_CHECK,
-    EXISTING_USER_CHECK,
-    ROLES_CHECK,
-  ];
+  const checkNames = [...ACCOUNT_CHECK_NAMES, ...API_RULE_NAMES, NIGHTLY_DELETION_CHECK, EXISTING_USER_CHECK];
   requireAmong('--skip-check', checkNames, skipCheck);
 }
 

@@ -1,23 +1,15 @@
-/** The guard's rules for IAM roles: changes that the generated policies do not cover, and a new path under running instances. */
+/** The guard's rule against a new path of IAM roles under running instances. */
 
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
-import { findUnsupportedRoles } from '../account-setup/unsupported-roles.ts';
-import { type AssembledStack, isAddedStack, resourcesOf } from '../topology/assembly.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { imageOf, LAUNCH_TEMPLATE } from '../topology/instance-groups.ts';
 import { INSTANCE_PROFILE, pathOf, ROLE } from '../topology/role-settings.ts';
 import { type BeforeAfter, filterByEnvironment, pairResources } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 
 export function findRoleRefusals(stackSets: BeforeAfter): readonly Refusal[] {
-  const known = findUnsupportedRoles(stackSets.before);
-  const unsupported = findUnsupportedRoles(stackSets.after.filter((stack) => !isAddedStack(stack))).filter(
-    ({ resource, what }) => !known.some((old) => old.resource === resource && old.what === what),
-  );
   const environments = new Set(stackSets.before.flatMap(({ environment }) => environment ?? []));
-  return [
-    ...unsupported.map((refusal): Refusal => ({ ...refusal, isBreaking: true, isAllowedInRollback: true })),
-    ...[...environments].flatMap((name) => refusedPathChanges(filterByEnvironment(stackSets, name))),
-  ];
+  return [...environments].flatMap((name) => refusedPathChanges(filterByEnvironment(stackSets, name)));
 }
 
 function refusedPathChanges(stackSets: BeforeAfter): readonly Refusal[] {

@@ -1,5 +1,6 @@
 /** Tests a role path, added managed policies and an extended boundary, and the changes of roles that are refused. */
 
+import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { boundaryRequirement, boundaryStatements } from '../../../cli/account-setup/boundary.ts';
 import { deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
@@ -153,22 +154,30 @@ describe('a change by an Aspect', () => {
       'has an inline policy that does not list its actions',
       'boundaryAllows',
     ],
-  ])('%j is refused with the resource and a fix, also by the guard', (properties, what, fix) => {
+  ])('%j is refused with the resource and a fix', (properties, what, fix) => {
     const after = withBoxRole(properties);
     const explanation = explainUnsupportedRoles(after);
     expect(explanation).toMatch(new RegExp(`^  ${BOX}/BoxMachineRole\\w{8} ${what}`, 'm'));
     expect(explanation).toContain(fix);
-    expect(findRoleRefusals({ before: plain, after })).toMatchObject([{ isBreaking: true }]);
-    expect(findRoleRefusals({ before: after, after })).toEqual([]);
   });
 
-  test('stops a deploy before it calls AWS, unless the check is skipped', async () => {
+  test('stops a deploy before it calls AWS, unless cdk.json turns the check off', async () => {
     const assembly = tempDir();
     writeAssembly(assembly, withBoxRole({ RoleName: 'acme-box' }, stacksOf(sharedStacks(), 'dev')));
-    const read = (skipCheck: readonly string[]) =>
-      readSources({ environment: fixtureEnvironment('dev'), options: { assembly, skipCheck } } as Context);
-    await expect(read([])).rejects.toThrow(/BoxMachineRole\w+ has the name acme-box.*\n.*--skip-check roles$/);
-    await expect(read(['roles'])).resolves.toMatchObject({ assembly });
+    const read = () => readSources({ environment: fixtureEnvironment('dev'), options: { assembly } } as Context);
+    const setCheck = (value: unknown) =>
+      writeFileSync('cdk.json', JSON.stringify({ context: { 'picl-idp:check-roles': value } }));
+    await expect(read()).rejects.toThrow(/BoxMachineRole\w+ has the name acme-box.*\n.*"picl-idp:check-roles": false/);
+    const repository = process.cwd();
+    process.chdir(tempDir());
+    try {
+      setCheck('no');
+      await expect(read()).rejects.toThrow('picl-idp:check-roles in cdk.json: got "no", allowed: true or false');
+      setCheck(false);
+      expect(explainUnsupportedRoles(readAssembly(assembly))).toBeUndefined();
+    } finally {
+      process.chdir(repository);
+    }
   });
 
   test('is followed if it adds a managed policy that the boundary has been extended for', () => {
