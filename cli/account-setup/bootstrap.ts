@@ -15,12 +15,14 @@ import {
   versionParameterOf,
 } from './bootstrap-stack.ts';
 import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
-import { ADMIN_POLICY, describeRisks, findObstacle } from './shared-bootstrap.ts';
+import { describeRisks, findObstacle } from './shared-bootstrap.ts';
 
+const ADMIN_POLICY = 'AdministratorAccess';
 const QUALIFIER_KEY = '@aws-cdk/core:bootstrapQualifier';
 /** Every CDK app that sets no qualifier uses this one. */
 const DEFAULT_QUALIFIER = 'hnb659fds';
-const USE_OURS = `set ${QUALIFIER_KEY} in cdk.json to ${BOOTSTRAP_QUALIFIER} for a separate bootstrap`;
+/** Deployed stacks, their assets and the deploy record belong to the qualifier that they were deployed with. */
+const USE_OURS = `Only before the first deploy, you can instead set ${QUALIFIER_KEY} in cdk.json to ${BOOTSTRAP_QUALIFIER} for a separate bootstrap`;
 
 export interface BootstrapState {
   readonly account: string;
@@ -49,7 +51,6 @@ interface Advice {
 interface Requirement {
   readonly versionMin: number;
   readonly executionRoleArn: string;
-  readonly stacks: readonly AssembledStack[];
 }
 
 /** The qualifier is part of the names of the bootstrap's resources. A dependent project's own is for its other stacks. */
@@ -80,7 +81,7 @@ export async function readBootstrap(
   const found = await findBootstrap(region, qualifier);
   const state = { ...location, stack: found.stack, version: found.version };
   const versionMin = Math.max(...stacks.map((stack) => stack.bootstrap?.versionMin ?? 0));
-  const requirement = { versionMin, executionRoleArn, stacks };
+  const requirement = { versionMin, executionRoleArn };
   if (found.isShared) return judgeShared({ ...state, isShared: true }, requirement);
   const own = await judgeOwn(state, requirement);
   if (own.problem === undefined || found.stack !== undefined) return own;
@@ -115,18 +116,21 @@ async function judgeShared(state: BootstrapState, requirement: Requirement): Pro
   const subject = `${name} (qualifier ${qualifier}) is shared with other CDK apps, so picl-idp never changes it`;
   const refuse = (reason: string): BootstrapState => ({
     ...state,
-    obstacle: { detail: `${subject}. It cannot be used: ${reason}`, remedy: `ask its owner, or ${USE_OURS}` },
+    obstacle: {
+      detail: `${subject}. The stacks cannot use it, because ${reason}`,
+      remedy: `ask its owner. ${USE_OURS}`,
+    },
   });
   const defect = findDefect(state, requirement);
-  if (defect !== undefined) return refuse(defect);
+  if (defect !== undefined) return refuse(defect.replace(/^has /, 'it has '));
   const policies = await readAttachedPolicies(requirement.executionRoleArn).catch((error: unknown) =>
     isAwsError(error, 'NoSuchEntityException') ? undefined : Promise.reject(error),
   );
   if (policies === undefined) return refuse(`it has no role ${nameInArn(requirement.executionRoleArn)}`);
   const shared = { ...state, stack, policies };
-  const obstacle = await findObstacle(shared);
+  const obstacle = findObstacle(shared);
   if (obstacle !== undefined) return { ...refuse(obstacle), policies };
-  const detail = `${subject}. ${describeRisks(shared, requirement.stacks)}`;
+  const detail = `${subject}. ${describeRisks(shared)}`;
   return { ...shared, warning: { detail, remedy: 'see "A shared CDK bootstrap" in docs/aws/company-account.md' } };
 }
 
@@ -140,7 +144,7 @@ async function findCreationObstacle(
   if (await isSharedQualifier(qualifier, otherRegions))
     return {
       detail: `the region has no bootstrap with the qualifier ${qualifier}, which is shared with other CDK apps`,
-      remedy: `have the owner of that qualifier bootstrap ${region}, or ${USE_OURS}`,
+      remedy: `have the owner of that qualifier bootstrap ${region}. ${USE_OURS}`,
     };
   if (otherQualifier === undefined) return undefined;
   return {

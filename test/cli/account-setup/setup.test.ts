@@ -1,5 +1,6 @@
 /** Tests the account setup against a bootstrapped account in memory. */
 
+import { writeFileSync } from 'node:fs';
 import { CloudFormation } from '@aws-sdk/client-cloudformation';
 import { IAM } from '@aws-sdk/client-iam';
 import { SSM } from '@aws-sdk/client-ssm';
@@ -7,12 +8,19 @@ import { STS } from '@aws-sdk/client-sts';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { applyDeployPolicy, readAccountSetup } from '../../../cli/account-setup/setup.ts';
 import { resourcesOf } from '../../../cli/topology/assembly.ts';
+import { stackWith } from '../../support/stack-with.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { hardenedStacks } from '../../support/topology/assembly.ts';
 
 const ACCOUNT = '333333333333';
 const DEPLOY_POLICY = `arn:aws:iam::${ACCOUNT}:policy/picl-idp-deploy`;
 
-afterEach(() => void jest.restoreAllMocks());
+const repository = process.cwd();
+
+afterEach(() => {
+  jest.restoreAllMocks();
+  process.chdir(repository);
+});
 
 /** @param executionPolicies the managed policies of CloudFormation's role. */
 function mockAccount(executionPolicies: readonly string[]): void {
@@ -56,3 +64,17 @@ test.each(['/workloads/', '/workloads/identity/'])(
       expect((await readAccountSetup(part, allStacks)).policy).toBe('current');
   },
 );
+
+test('a shared bootstrap whose execution role has only inline policies is used, with a warning', async () => {
+  mockAccount([]);
+  process.chdir(tempDir());
+  writeFileSync('cdk.json', JSON.stringify({ context: { '@aws-cdk/core:bootstrapQualifier': 'acme' } }));
+  const bootstrap = { versionMin: 6, versionParameter: '/cdk-bootstrap/acme/version' };
+  const executionRoleArn = `arn:aws:iam::${ACCOUNT}:role/cdk-acme-cfn-exec-role`;
+  const stacks = [stackWith('prod-us-east-1-data', {}, { bootstrap, executionRoleArn })];
+  expect(await readAccountSetup(stacks, stacks)).toMatchObject({
+    bootstraps: [],
+    bootstrapObstacles: [],
+    bootstrapWarnings: [expect.stringContaining('CloudFormation runs with no managed policy')],
+  });
+});

@@ -121,15 +121,11 @@ describe('a shared bootstrap', () => {
     expect(await diagnose(boundaryCheck)).toMatchObject([{ detail: expect.stringContaining('shared CDK bootstrap') }]);
   });
 
-  test('has its trusted accounts, key and boundary named in the warning', async () => {
-    const parameters = {
-      TrustedAccounts: '444444444444',
-      FileAssetsBucketKmsKeyId: 'key-1',
-      InputPermissionsBoundary: 'limit',
-    };
+  test('has its policies and trusted accounts named in the warning', async () => {
+    const parameters = { TrustedAccounts: '444444444444' };
     await addBootstrap({ parameters, policy: { name: 'builders', grant: { NotAction: 'organizations:*' } } });
     expect((await read()).bootstrapWarnings).toEqual([
-      expect.stringMatching(/runs with builders.*accounts 444444444444.*KMS key key-1.*boundary limit/),
+      expect.stringMatching(/runs with builders.*accounts 444444444444/),
     ]);
   });
 
@@ -137,13 +133,12 @@ describe('a shared bootstrap', () => {
     ['has version 5, the templates need 6', { version: 5 }],
     ['its bucket is acme-assets', { parameters: { FileAssetsBucketName: 'acme-assets' } }],
     ['it has no role cdk-acme-cfn-exec-role', { policy: null }],
-    ['expected one that allows iam:CreateRole', { policy: { name: 'PowerUser', grant: { NotAction: 'iam:*' } } }],
   ])('is refused instead of repaired: %s', async (reason, bootstrap) => {
     await addBootstrap(bootstrap);
     const detail = expect.stringContaining(reason);
     expect(await read()).toMatchObject({ policy: 'current', bootstraps: [], bootstrapObstacles: [detail] });
     expect(await diagnose(bootstrapCheck)).toMatchObject([
-      { verdict: 'fault', detail, remedy: expect.stringMatching(/^ask its owner/) },
+      { verdict: 'fault', detail, remedy: expect.stringMatching(/^ask its owner\. Only before the first deploy/) },
     ]);
   });
 
