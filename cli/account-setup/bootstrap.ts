@@ -1,30 +1,22 @@
-/** Reads the state of a region's CDK bootstrap, and builds the `cdk bootstrap` arguments that create or update ours. */
+/** Reads the state of a region's CDK bootstrap. */
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { isAwsError } from '../../app/platform/aws.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
-import { quoteForShell } from '../project/child.ts';
-import { cdkSettingsFiles, findDependentProject, readOptionalJson } from '../project/root.ts';
+import { findDependentProject, readOptionalJson } from '../project/root.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import {
-  type FoundBootstrap,
-  findBootstrap,
-  isCreated,
-  parameterOf,
-  TOOLKIT_STACK,
-  versionParameterOf,
-} from './bootstrap-stack.ts';
-import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
+import { type FoundBootstrap, findBootstrap, isCreated, TOOLKIT_STACK, versionParameterOf } from './bootstrap-stack.ts';
+import { nameInArn, readAttachedPolicies } from './iam.ts';
 import { describeRisks, findObstacle } from './shared-bootstrap.ts';
 
-const ADMIN_POLICY = 'AdministratorAccess';
-const QUALIFIER_KEY = '@aws-cdk/core:bootstrapQualifier';
+export const ADMIN_POLICY = 'AdministratorAccess';
+export const QUALIFIER_KEY = '@aws-cdk/core:bootstrapQualifier';
 /** Every CDK app that sets no qualifier uses this one. */
 const DEFAULT_QUALIFIER = 'hnb659fds';
 /** Deployed stacks, their assets and the deploy record belong to the qualifier that they were deployed with. */
 const USE_OURS = `Only before the first deploy, you can instead set ${QUALIFIER_KEY} in cdk.json to ${BOOTSTRAP_QUALIFIER} for a separate bootstrap`;
 
-export interface BootstrapState {
+export interface Bootstrap {
   readonly account: string;
   readonly region: string;
   readonly qualifier: string;
@@ -32,17 +24,21 @@ export interface BootstrapState {
   readonly version?: number | undefined;
   /** The ARNs of the CloudFormation execution role's policies. */
   readonly policies?: readonly string[];
-  /** Whether other CDK apps may use the bootstrap. It then never has a `problem`. */
-  readonly isShared?: boolean;
-  /** Why `cdk bootstrap` must run, if it must. */
-  readonly problem?: string;
-  /** Why the stacks cannot be deployed, if this project may not repair it. */
-  readonly obstacle?: Advice;
-  /** What a shared bootstrap does not protect, or whom a new one may affect. */
-  readonly warning?: Advice;
 }
 
-interface Advice {
+type Verdict =
+  /** It is ours, and needs no change. */
+  | { readonly kind: 'ready' }
+  /** It is ours, and `cdk bootstrap` must create or update it. `warning` says whom a new one may affect. */
+  | { readonly kind: 'needed'; readonly problem: string; readonly warning: Advice | undefined }
+  /** It is not ours, and the stacks can use it. `warning` says what it does not protect. */
+  | { readonly kind: 'shared'; readonly warning: Advice }
+  /** The stacks cannot use it, and this project may not change or create it. */
+  | { readonly kind: 'unusable'; readonly obstacle: Advice };
+
+export type BootstrapState = Bootstrap & Verdict;
+
+export interface Advice {
   readonly detail: string;
   readonly remedy: string;
 }
@@ -75,18 +71,18 @@ export async function readBootstrap(
   if (bootstrap.versionParameter !== versionParameterOf(qualifier)) {
     const detail = `the stacks read ${bootstrap.versionParameter}, but this project's qualifier is ${qualifier}`;
     const remedy = `set ${QUALIFIER_KEY} in cdk.json to the stacks' qualifier`;
-    return { ...location, obstacle: { detail, remedy } };
+    return { ...location, kind: 'unusable', obstacle: { detail, remedy } };
   }
 
   const found = await findBootstrap(region, qualifier);
   const state = { ...location, stack: found.stack, version: found.version };
   const versionMin = Math.max(...stacks.map((stack) => stack.bootstrap?.versionMin ?? 0));
   const requirement = { versionMin, executionRoleArn };
-  if (found.isShared) return judgeShared({ ...state, isShared: true }, requirement);
+  if (found.isShared) return judgeShared(state, requirement);
   const own = await judgeOwn(state, requirement);
-  if (own.problem === undefined || found.stack !== undefined) return own;
+  if (own.kind !== 'needed' || found.stack !== undefined) return own;
   const obstacle = await findCreationObstacle(state, found, allStacks);
-  if (obstacle !== undefined) return { ...state, obstacle };
+  if (obstacle !== undefined) return { ...state, kind: 'unusable', obstacle };
   if (qualifier === BOOTSTRAP_QUALIFIER) return own;
   const detail = `the new bootstrap takes the qualifier ${qualifier}, and the deploy policy restricts it`;
   return {
@@ -95,27 +91,29 @@ export async function readBootstrap(
   };
 }
 
-function findDefect({ stack, version }: BootstrapState, { versionMin }: Requirement): string | undefined {
+function findDefect({ stack, version }: Bootstrap, { versionMin }: Requirement): string | undefined {
   if (version === undefined) return 'the region is not bootstrapped';
   if (stack !== undefined && !isCreated(stack)) return `the stack ${stack.StackName} is ${stack.StackStatus}`;
   return version < versionMin ? `has version ${version}, the templates need ${versionMin} or later` : undefined;
 }
 
-async function judgeOwn(state: BootstrapState, requirement: Requirement): Promise<BootstrapState> {
+async function judgeOwn(state: Bootstrap, requirement: Requirement): Promise<BootstrapState> {
+  const needed = (problem: string): BootstrapState => ({ ...state, kind: 'needed', problem, warning: undefined });
   const problem = findDefect(state, requirement);
-  if (problem !== undefined) return { ...state, problem };
+  if (problem !== undefined) return needed(problem);
   const policies = await readAttachedPolicies(requirement.executionRoleArn);
-  if (isRestricted(policies)) return { ...state, policies };
+  if (isRestricted(policies)) return { ...state, kind: 'ready', policies };
   const actualPolicy = policies.length === 0 ? 'no policy' : ADMIN_POLICY;
-  return { ...state, problem: `the CloudFormation execution role has ${actualPolicy}, expected a custom policy` };
+  return needed(`the CloudFormation execution role has ${actualPolicy}, expected a custom policy`);
 }
 
-async function judgeShared(state: BootstrapState, requirement: Requirement): Promise<BootstrapState> {
+async function judgeShared(state: Bootstrap, requirement: Requirement): Promise<BootstrapState> {
   const { qualifier, stack } = state;
   const name = stack === undefined ? 'the bootstrap' : stack.StackName;
   const subject = `${name} (qualifier ${qualifier}) is shared with other CDK apps, so picl-idp never changes it`;
   const refuse = (reason: string): BootstrapState => ({
     ...state,
+    kind: 'unusable',
     obstacle: {
       detail: `${subject}. The stacks cannot use it, because ${reason}`,
       remedy: `ask its owner. ${USE_OURS}`,
@@ -131,12 +129,16 @@ async function judgeShared(state: BootstrapState, requirement: Requirement): Pro
   const obstacle = findObstacle(shared);
   if (obstacle !== undefined) return { ...refuse(obstacle), policies };
   const detail = `${subject}. ${describeRisks(shared)}`;
-  return { ...shared, warning: { detail, remedy: 'see "A shared CDK bootstrap" in docs/aws/company-account.md' } };
+  return {
+    ...shared,
+    kind: 'shared',
+    warning: { detail, remedy: 'see "A shared CDK bootstrap" in docs/aws/company-account.md' },
+  };
 }
 
 /** A new stack must neither take the names that other apps need, nor rename the roles of deployed stacks. */
 async function findCreationObstacle(
-  { region, qualifier }: BootstrapState,
+  { region, qualifier }: Bootstrap,
   { otherQualifier }: FoundBootstrap,
   allStacks: readonly AssembledStack[],
 ): Promise<Advice | undefined> {
@@ -159,52 +161,7 @@ async function isSharedQualifier(qualifier: string, regions: readonly string[]):
   return qualifier === DEFAULT_QUALIFIER || bootstraps.some(({ isShared }) => isShared);
 }
 
-/**
- * The CDK CLI keeps trusted accounts, and never downgrades without `--force`. Execution policies, the permissions
- * boundary and tags are repeated here, because it would replace them.
- */
-export function bootstrapArguments(state: BootstrapState): readonly string[] {
-  const { account, region, qualifier, stack } = state;
-  const boundary = parameterOf(stack, 'InputPermissionsBoundary');
-  const stackName = stack?.StackName ?? TOOLKIT_STACK;
-  // The CDK's settings and defaults may name the stack, qualifier or bucket of another bootstrap.
-  const { toolkitStackName, context } = readOptionalJson('cdk.json');
-  const namesBucket = cdkSettingsFiles().some((file) => readOptionalJson(file).toolkitBucket?.bucketName);
-  return [
-    'bootstrap',
-    `aws://${account}/${region}`,
-    '--termination-protection',
-    ...executionPolicies(state).flatMap((arn) => ['--cloudformation-execution-policies', arn]),
-    ...(boundary === '' ? [] : ['--custom-permissions-boundary', boundary]),
-    ...(stack?.Tags ?? []).flatMap(({ Key, Value }) => ['--tags', `${Key}=${Value}`]),
-    ...(toolkitStackName === stackName ? [] : ['--toolkit-stack-name', stackName]),
-    ...(context?.[QUALIFIER_KEY] === qualifier ? [] : ['--qualifier', qualifier]),
-    ...(namesBucket ? ['--bootstrap-bucket-name', `cdk-${qualifier}-assets-${account}-${region}`] : []),
-  ];
-}
-
-/** The same as a shell command. */
-export function repairCommand(state: BootstrapState): string {
-  // Tags may contain spaces.
-  return `npx cdk ${bootstrapArguments(state).map(quoteForShell).join(' ')}`;
-}
-
-/** The command for a new region, without reading the account. It is a comment if the bootstrap may not be ours. */
-export function bootstrapCommand(location: Pick<BootstrapState, 'account' | 'region'>): string {
-  const qualifier = bootstrapQualifier();
-  const command = repairCommand({ ...location, qualifier });
-  if (qualifier === BOOTSTRAP_QUALIFIER) return command;
-  return `# only if no other CDK app uses the qualifier ${qualifier}: ${command}`;
-}
-
-/** The execution role's policies after the setup. In our bootstrap, the deploy policy replaces `AdministratorAccess`. */
-export function executionPolicies({ account, stack, policies, isShared, obstacle }: BootstrapState): readonly string[] {
-  if (isShared || obstacle !== undefined) return policies ?? [];
-  const current = policies ?? parameterOf(stack, 'CloudFormationExecutionPolicies').split(',').filter(Boolean);
-  if (isRestricted(current)) return current;
-  return [...new Set([deployPolicyArn(account), ...current.filter((arn) => nameInArn(arn) !== ADMIN_POLICY)])];
-}
-
-function isRestricted(policies: readonly string[]): boolean {
+/** Whether these policies of an execution role limit CloudFormation. */
+export function isRestricted(policies: readonly string[]): boolean {
   return policies.length > 0 && !policies.map(nameInArn).includes(ADMIN_POLICY);
 }

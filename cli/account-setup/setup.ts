@@ -5,13 +5,8 @@ import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { policy } from '../../lib/machine/policy.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import {
-  type BootstrapState,
-  bootstrapArguments,
-  executionPolicies,
-  readBootstrap,
-  repairCommand,
-} from './bootstrap.ts';
+import { type Advice, type BootstrapState, readBootstrap } from './bootstrap.ts';
+import { bootstrapArguments, bootstrapShellCommand, executionPolicies } from './bootstrap-command.ts';
 import { TOOLKIT_STACK } from './bootstrap-stack.ts';
 import { boundaryRequirement, boundaryStatements, requiresBoundary, rolesByBoundary } from './boundary.ts';
 import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from './deploy-policy.ts';
@@ -83,12 +78,12 @@ export async function readAccountSetup(
   const statePerRegion = await Promise.all(regions.map((region) => readBootstrap(stacks, region)));
   const states = statePerRegion.filter((state) => state !== undefined);
   const bootstraps = states.flatMap((state) => {
-    if (state.problem === undefined) return [];
+    if (state.kind !== 'needed') return [];
     const stackName = state.stack?.StackName ?? TOOLKIT_STACK;
     return {
       region: state.region,
       stackName,
-      command: repairCommand(state),
+      command: bootstrapShellCommand(state),
       cdkArguments: bootstrapArguments(state),
     };
   });
@@ -96,14 +91,17 @@ export async function readAccountSetup(
   const accountStacks = [...new Set([...allStacks.filter((stack) => stack.account === account), ...stacks])];
   const boundaryNeeds = { required: boundaryStatements(stacks), preferred: boundaryStatements(accountStacks) };
   const boundaryChange = await planPolicyChange(boundaryArn(account), boundaryNeeds);
-  const isPolicyUsed = states.flatMap(executionPolicies).includes(deployPolicyArn(account));
+  const policies = states.flatMap((state) =>
+    state.kind === 'needed' ? executionPolicies(state) : (state.policies ?? []),
+  );
+  const isPolicyUsed = policies.includes(deployPolicyArn(account));
   const deployed = (isPolicyUsed ? await readPolicy(deployPolicyArn(account)) : undefined) ?? [];
   const isRequired = requiresBoundary(deployed);
   // The requirement waits until every role has the boundary, and never holds up a deploy by another caller. With a
   // shared bootstrap, it would also apply to the roles of other apps.
   const addsRequirement =
     isPolicyUsed &&
-    !states.some(({ isShared }) => isShared) &&
+    states.every(({ kind }) => kind === 'ready' || kind === 'needed') &&
     !isRequired &&
     boundaryNeeds.required.length > 0 &&
     rolesByBoundary(accountStacks).unbounded.length === 0 &&
@@ -122,8 +120,8 @@ export async function readAccountSetup(
     policy: change?.state ?? 'current',
     boundary: boundaryChange?.state ?? 'current',
     bootstraps,
-    bootstrapObstacles: adviceLines(states, 'obstacle'),
-    bootstrapWarnings: adviceLines(states, 'warning'),
+    bootstrapObstacles: adviceLines(states, (state) => (state.kind === 'unusable' ? state.obstacle : undefined)),
+    bootstrapWarnings: adviceLines(states, (state) => ('warning' in state ? state.warning : undefined)),
     isAdministrator: mustChange && (await isAdministrator(callerArn)),
     needs,
     boundaryNeeds,
@@ -133,10 +131,14 @@ export async function readAccountSetup(
 }
 
 /** Regions with the same advice share a line. */
-function adviceLines(states: readonly BootstrapState[], kind: 'obstacle' | 'warning'): readonly string[] {
-  const advised = states.flatMap(({ region, [kind]: advice }) =>
-    advice === undefined ? [] : { region, text: `${advice.detail} -> ${advice.remedy}` },
-  );
+function adviceLines(
+  states: readonly BootstrapState[],
+  adviceOf: (state: BootstrapState) => Advice | undefined,
+): readonly string[] {
+  const advised = states.flatMap((state) => {
+    const advice = adviceOf(state);
+    return advice === undefined ? [] : { region: state.region, text: `${advice.detail} -> ${advice.remedy}` };
+  });
   return [...Map.groupBy(advised, ({ text }) => text)].map(
     ([text, group]) => `bootstrap ${group.map(({ region }) => region).join(', ')}: ${text}`,
   );

@@ -1,6 +1,7 @@
-/** `picl-idp doctor` check that each region has a CDK bootstrap that serves the stacks, and is restricted if it is ours. */
+/** `picl-idp doctor` check that each region has a CDK bootstrap that the stacks can use, and that is restricted if it is ours. */
 
-import { readBootstrap, repairCommand } from '../account-setup/bootstrap.ts';
+import { readBootstrap } from '../account-setup/bootstrap.ts';
+import { bootstrapShellCommand } from '../account-setup/bootstrap-command.ts';
 import { TOOLKIT_STACK } from '../account-setup/bootstrap-stack.ts';
 import { nameInArn } from '../account-setup/iam.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
@@ -18,11 +19,13 @@ export const bootstrapCheck: Check = {
 async function checkBootstrap(stacks: readonly AssembledStack[], region: string): Promise<Result> {
   const state = await readBootstrap(stacks, region);
   if (state === undefined) return ok('not required by the templates');
-  const { obstacle, problem, warning, stack, version, policies = [] } = state;
-  if (obstacle !== undefined) return { verdict: 'fault', ...obstacle };
-  if (problem !== undefined)
-    return fault(warning === undefined ? problem : `${problem}; ${warning.remedy}`, repairCommand(state));
-  if (warning !== undefined) return { verdict: 'warning', ...warning };
+  if (state.kind === 'unusable') return { verdict: 'fault', ...state.obstacle };
+  if (state.kind === 'shared') return { verdict: 'warning', ...state.warning };
+  if (state.kind === 'needed') {
+    const { problem, warning } = state;
+    return fault(warning === undefined ? problem : `${problem}; ${warning.remedy}`, bootstrapShellCommand(state));
+  }
+  const { stack, version, policies = [] } = state;
   const name = stack?.StackName ?? TOOLKIT_STACK;
   const hint = name === TOOLKIT_STACK ? '' : `; cdk bootstrap and cdk gc need --toolkit-stack-name ${name} here`;
   return ok(`version ${version}, the CloudFormation execution role has ${policies.map(nameInArn).join(', ')}${hint}`);

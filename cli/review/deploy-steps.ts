@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
-import { bootstrapCommand } from '../account-setup/bootstrap.ts';
+import { bootstrapCommand } from '../account-setup/bootstrap-command.ts';
 import { boundaryStatements } from '../account-setup/boundary.ts';
 import { deployPolicy } from '../account-setup/deploy-policy.ts';
 import { covers, type Statement } from '../account-setup/policy-document.ts';

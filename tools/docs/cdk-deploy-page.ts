@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { bootstrapCommand } from '../../cli/account-setup/bootstrap.ts';
+import { bootstrapCommand } from '../../cli/account-setup/bootstrap-command.ts';
 import { TOOLKIT_STACK } from '../../cli/account-setup/bootstrap-stack.ts';
 import { declaredSecrets } from '../../cli/aws/secrets/declared-secrets.ts';
 import { CDK_OPTIONS } from '../../cli/deploy/cdk-options.ts';

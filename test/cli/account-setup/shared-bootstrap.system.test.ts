@@ -6,7 +6,7 @@ import { CloudFormation } from '@aws-sdk/client-cloudformation';
 import { IAM } from '@aws-sdk/client-iam';
 import { SSM } from '@aws-sdk/client-ssm';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { bootstrapCommand } from '../../../cli/account-setup/bootstrap.ts';
+import { bootstrapCommand } from '../../../cli/account-setup/bootstrap-command.ts';
 import { readPolicy } from '../../../cli/account-setup/iam.ts';
 import { applyDeployPolicy, readAccountSetup } from '../../../cli/account-setup/setup.ts';
 import type { Context } from '../../../cli/deploy/context.ts';
