@@ -156,7 +156,14 @@ async function bakeImages(context: Context, { assembly, pipelineStacks, bakes }:
 
 /** Runs the account checks that had to wait for the other preparations, and for failed stacks to be cleared. */
 async function checkAccountAfterSetup(context: Context, survey: Survey): Promise<void> {
-  const { objections, warnings } = await checkAccount(context, survey, 'setup');
+  const { options } = context;
+  // The plan has already reported on the bootstraps, so check them again only if this deploy has changed one.
+  const skipCheck = [...(options.skipCheck ?? []), ...(survey.setup.bootstraps.length === 0 ? ['bootstrap'] : [])];
+  const { objections, warnings } = await checkAccount(
+    { ...context, options: { ...options, skipCheck } },
+    survey,
+    'setup',
+  );
   for (const warning of warnings) context.reporter.log(`warning: ${warning}`);
   refuseIfAny(objections);
 }

@@ -9,7 +9,6 @@ import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/
 import { primaryRegion } from '../../regions/derived.ts';
 import type { StoreKind } from '../../regions/schema.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
-import { findBootstrap } from '../account-setup/bootstrap-stack.ts';
 import type { OperatorSettings } from '../guard/operator-settings.ts';
 import { imagesIn } from '../plan/images.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
@@ -191,12 +190,10 @@ export async function openRecord(context: Context, deployed: readonly DeployedSt
       const format = updated.syncNodes === undefined ? FORMAT : TWO_NODE_FORMAT;
       const Body = gzipSync(JSON.stringify({ format, ...updated }));
       await withClient(new S3({ region }), (s3) => s3.putObject({ ...object, Body }, timeoutOptions())).catch(
-        async (error: unknown) => {
+        (error: unknown) => {
           if (!isAwsError(error, 'NoSuchBucket')) throw wrapAwsError(`cannot write the deploy record ${url}`, error);
-          if ((await findBootstrap(region, bootstrapQualifier())).isShared)
-            throw new Error(`the shared CDK bootstrap has no bucket ${object.Bucket}. Ask its owner, and deploy again`);
           throw new Error(
-            `the bootstrap bucket has been deleted. As an administrator, run aws s3 mb s3://${object.Bucket} --region ${region}, and deploy again`,
+            `the bootstrap bucket has been deleted. As an administrator, run aws s3 mb s3://${object.Bucket} --region ${region}, and deploy again. If the bootstrap is shared, ask its owner instead`,
           );
         },
       );

@@ -1,11 +1,9 @@
 /** `picl-idp doctor` checks of the secrets' resource policies and the permissions boundary. */
 
-import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
-import { findBootstrap } from '../account-setup/bootstrap-stack.ts';
 import { requiresBoundary, rolesByBoundary } from '../account-setup/boundary.ts';
 import { deployPolicyArn, findUnboundedRoles, listRoleArns, readPolicy } from '../account-setup/iam.ts';
 import { matchesRole } from '../account-setup/lock-out.ts';
-import { type Check, type CheckContext, ok, type Result, regionsOf, warning } from './finding.ts';
+import { type Check, type CheckContext, ok, type Result, warning } from './finding.ts';
 
 const GUIDE = 'docs/aws/access-control.md';
 const ROLES_SHOWN_MAX = 3;
@@ -36,12 +34,6 @@ export const boundaryCheck = checkOf('permissions boundary', async ({ environmen
   }
   if (rolesByBoundary(stacks).bounded.length === 0)
     return warning('the boundary in cdk.json takes its place', 'remove one of the two');
-  const bootstraps = await Promise.all(regionsOf(stacks).map((region) => findBootstrap(region, bootstrapQualifier())));
-  if (bootstraps.some(({ isShared }) => isShared))
-    return warning(
-      'the roles have it, but picl-idp cannot make a shared CDK bootstrap require it',
-      'see "A shared CDK bootstrap" in docs/aws/company-account.md',
-    );
   const deployed = (await readPolicy(deployPolicyArn(account))) ?? [];
   const unbounded = await findUnboundedRoles(account, deployed);
   if (unbounded.length > 0)
@@ -50,7 +42,10 @@ export const boundaryCheck = checkOf('permissions boundary', async ({ environmen
       `set security.permissionsBoundary in every environment of the account, and deploy their stacks (${GUIDE})`,
     );
   if (requiresBoundary(deployed)) return ok('the deploy policy requires it');
-  return warning('the deploy policy does not require it yet', `run npx picl-idp deploy ${name} as an administrator`);
+  return warning(
+    'the deploy policy does not require it yet',
+    `unless the CDK bootstrap is shared, run npx picl-idp deploy ${name} as an administrator`,
+  );
 });
 
 /** @param find returns undefined if the control does not apply. */

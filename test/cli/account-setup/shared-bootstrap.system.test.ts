@@ -118,7 +118,9 @@ describe('a shared bootstrap', () => {
     expect(await diagnose(bootstrapCheck)).toMatchObject([
       { verdict: 'warning', detail, remedy: expect.stringMatching(/^see /) },
     ]);
-    expect(await diagnose(boundaryCheck)).toMatchObject([{ detail: expect.stringContaining('shared CDK bootstrap') }]);
+    expect(await diagnose(boundaryCheck)).toMatchObject([
+      { remedy: expect.stringMatching(/^unless the CDK bootstrap is shared/) },
+    ]);
   });
 
   test('has its policies and trusted accounts named in the warning', async () => {
@@ -168,7 +170,7 @@ describe('a shared bootstrap', () => {
   test('whose bucket is gone is left to its owner', async () => {
     await addBootstrap();
     const record = await openRecord({ environment, assertLockHeld: async () => {} } as unknown as Context, []);
-    await expect(record.update({})).rejects.toThrow(/has no bucket cdk-acme-assets-.*Ask its owner/);
+    await expect(record.update({})).rejects.toThrow(/cdk-acme-assets-.*If the bootstrap is shared, ask its owner/);
   });
 
   test("does not make another app's stack look like ours without its tags", () => {
