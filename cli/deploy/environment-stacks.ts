@@ -162,7 +162,7 @@ function isDeclared(stack: DeployedStack, sources: readonly AssembledStack[]): b
 
 /**
  * Recognizes this app's stacks without their tags. CDK writes the bootstrap qualifier into a parameter of each
- * template. Other apps may share any qualifier but `piclidp`, so the template must then also resemble this app's.
+ * template. Other apps may share any qualifier but `piclidp`, so the template must then also have this app's description.
  */
 function isFromThisApp({ name, template }: DeployedStack, sources: readonly AssembledStack[] = []): boolean {
   const versionParameter = template.Parameters?.['BootstrapVersion']?.Default;
@@ -170,8 +170,7 @@ function isFromThisApp({ name, template }: DeployedStack, sources: readonly Asse
   if (versionParameter !== versionParameterOf(bootstrapQualifier())) return false;
   const descriptionOf = (described?: Template & { readonly Description?: string }) => described?.Description;
   const description = descriptionOf(sources.find((source) => source.name === name)?.template);
-  const hasOurDescription = description !== undefined && description === descriptionOf(template);
-  return hasOurDescription || JSON.stringify(template).includes('picl-idp');
+  return description !== undefined && description === descriptionOf(template);
 }
 
 /** Returns the command that restores a stack's tags, or that deletes the stack if it can no longer be updated. */

@@ -184,7 +184,9 @@ describe('a shared bootstrap', () => {
       } as unknown as DeployedStack;
     };
     const sources = [described('Public DNS')];
-    expect(() => requireTags({ untagged: [described('Payroll')] }, sources)).toThrow('belongs to another app');
+    expect(() => requireTags({ untagged: [described('Payroll, which signs in with picl-idp')] }, sources)).toThrow(
+      'belongs to another app',
+    );
     expect(() => requireTags({ untagged: sources }, sources)).toThrow('has lost its tags');
   });
 });
