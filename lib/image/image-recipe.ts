@@ -171,11 +171,8 @@ export class ImageRecipe extends Construct {
 function configurationOf(component: ProjectComponent, region: string): CfnImageRecipe.ComponentConfigurationProperty {
   const componentArn = componentArnIn(component, region);
   if (componentArn === undefined) throw new RangeError(`the component ${component.arns[0]} has no ARN in ${region}`);
-  const values = component.parameters ?? {};
-  // Sorted like the content hash, because a changed recipe needs a new name. Image Builder rejects an empty list.
-  const parameters = Object.keys(values)
-    .sort()
-    .map((name) => ({ name, value: [values[name] ?? ''] }));
+  const parameters = Object.entries(component.parameters ?? {}).map(([name, value]) => ({ name, value: [value] }));
+  // Image Builder rejects an empty list.
   return { componentArn, ...(parameters.length === 0 ? {} : { parameters }) };
 }
 

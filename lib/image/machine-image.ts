@@ -86,20 +86,10 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
     release: release.contentHash,
     ...sharing,
     patchRequestedAt: imagePatch?.requestedAt,
-    projectComponents: imageComponents.length === 0 ? undefined : imageComponents.map(sortedInputs),
+    projectComponents: imageComponents.length === 0 ? undefined : imageComponents,
   };
   const { baseImage, diskGiB } = hashInput;
   return { kind, baseImage, diskGiB, components, release, ...sharing, contentHash: sha256(JSON.stringify(hashInput)) };
-}
-
-/** The order of a component's ARNs and parameters does not affect an image. */
-function sortedInputs({ arns, parameters = {} }: ProjectComponent) {
-  return [
-    arns.toSorted(),
-    Object.entries(parameters)
-      .map((entry) => entry.join('='))
-      .sort(),
-  ];
 }
 
 /** Returns an image's steps in execution order. */

@@ -47,8 +47,8 @@ test("every recipe, including the witness's, runs its region's component just be
     expect(agent).toEqual({
       ComponentArn: arnIn(stack.region),
       Parameters: [
-        { Name: 'Mode', Value: ['detect'] },
         { Name: 'Team', Value: ['identity'] },
+        { Name: 'Mode', Value: ['detect'] },
       ],
     });
     expect(referredId(asObject(cleanUp)['ComponentArn'])).toContain('cleanup');
@@ -75,7 +75,7 @@ test('an empty list needs no bake, and a component does', () => {
   expect(neededBakes(root, PROD, [PROD]).map(({ region }) => region)).toEqual(['us-east-1', 'us-west-2']);
 });
 
-test('both hashes follow a version and a parameter, but not the order of the ARNs or parameters', () => {
+test('both hashes follow a version, a parameter and the order of parameters, as the recipe does', () => {
   const changesHashes = (changes: object) => {
     const [before, after] = [AGENT, { ...AGENT, ...changes }].map((component) =>
       imagesOf({ folder: '', contentHash: '', imageComponents: [component] }),
@@ -87,8 +87,7 @@ test('both hashes follow a version and a parameter, but not the order of the ARN
   };
   expect(changesHashes({ arns: REGIONS.map((region) => arnIn(region, '1.2.3/2')) })).toEqual([true, true]);
   expect(changesHashes({ parameters: { Team: 'identity', Mode: 'block' } })).toEqual([true, true]);
-  const reordered = { arns: AGENT.arns.toReversed(), parameters: { Mode: 'detect', Team: 'identity' } };
-  expect(changesHashes(reordered)).toEqual([false, false]);
+  expect(changesHashes({ parameters: { Mode: 'detect', Team: 'identity' } })).toEqual([true, true]);
 });
 
 test.each([
