@@ -1,4 +1,4 @@
-/** Says which alarms are urgent. A test compares this with the runbook, which gives the reason for each. */
+/** Lists the urgent alarms by the titles of their runbook entries. */
 
 /** Users are affected, or data is at risk. Alarms on lost redundancy can wait, except for Cassandra's replicas. */
 const URGENT_TITLES: ReadonlySet<string> = new Set([
@@ -20,6 +20,7 @@ const URGENT_TITLES: ReadonlySet<string> = new Set([
   'Cassandra EBS volume is stalled',
   'MySQL writer is unreachable',
   'MySQL replica lag is high',
+  'Backup job failed',
   'Daily backup is missing',
   'Box is unhealthy',
   'Box backup is missing',

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { anchorOf } from '../../../lib/monitoring/runbook.ts';
-import { urgencyText } from '../../../lib/monitoring/urgency.ts';
+import { isUrgent, urgencyText } from '../../../lib/monitoring/urgency.ts';
 import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 
 const PARTS = ['Urgency.', 'What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
@@ -71,6 +71,9 @@ test("each entry has the urgency of its alarm's description", () => {
     [],
   );
 });
+
+test('a failed backup is as urgent as the missing backup that it leads to', () =>
+  expect(['Backup job failed', 'Daily backup is missing'].map(isUrgent)).toEqual([true, true]));
 
 describe('notifications', () => {
   test('every region with alarms has an urgent one, as the validation of pagerTopics assumes', () => {
