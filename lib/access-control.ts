@@ -11,14 +11,9 @@ import { boundaryArn, ROLE_METADATA, SECRET_READER_TAG } from './names.ts';
 /** Lower than the priority of the tags in a resource's properties. */
 const DEFAULT_TAG_PRIORITY = 10;
 
-export type RoleSettings = Pick<
-  NonNullable<Environment['security']>,
-  'rolePath' | 'managedPolicies' | 'boundaryAllows'
->;
-
 export function applyAccessControls(stack: Stack, { security }: Environment): void {
   if (security?.permissionsBoundary === true) applyBoundary(stack);
-  applyRoleSettings(stack, security ?? {});
+  applyRoleSettings(stack, security);
   // An instance role overrides this value.
   if (security?.roles !== undefined)
     Tags.of(stack).add(SECRET_READER_TAG, 'none', {
@@ -39,7 +34,7 @@ export function applyBoundary(stack: Stack): void {
 /** The commands generate the policies from templates, also of older commits, so the roles' metadata records the settings. */
 export function applyRoleSettings(
   stack: Stack,
-  { rolePath = '/', managedPolicies, boundaryAllows }: RoleSettings,
+  { rolePath = '/', managedPolicies, boundaryAllows }: Environment['security'] = {},
 ): void {
   if (rolePath === '/' && managedPolicies === undefined && boundaryAllows === undefined) return;
   Aspects.of(stack).add({

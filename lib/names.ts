@@ -237,9 +237,6 @@ export function stackRoleArn({ account, security }: Pick<Environment, 'account' 
 /** The keys of a role's metadata in a template, which hold `security.rolePath` and `security.boundaryAllows`. */
 export const ROLE_METADATA = { path: 'picl-idp:role-path', boundaryAllows: 'picl-idp:boundary-allows' } as const;
 
-/** An entry of `security.boundaryAllows`. */
-export type BoundaryGrant = Readonly<Record<'actions' | 'resources', readonly string[]>>;
-
 /** Alias of the KMS key that encrypts images which are shared with other accounts. */
 export const SHARED_IMAGE_KEY_ALIAS = 'alias/picl-idp-release-images';
 

@@ -2,9 +2,14 @@
 
 import { hash } from 'node:crypto';
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
-import { type BoundaryGrant, boundaryArn } from '../../lib/names.ts';
+import { boundaryArn } from '../../lib/names.ts';
 import { type AssembledStack, resourcesOf, type StackResource } from '../topology/assembly.ts';
-import { boundaryGrantsOf, inlineStatementsOf, managedPoliciesOf } from '../topology/role-settings.ts';
+import {
+  type BoundaryGrant,
+  boundaryGrantsOf,
+  inlineStatementsOf,
+  managedPoliciesOf,
+} from '../topology/role-settings.ts';
 import { matches, type Statement } from './policy-document.ts';
 
 export const BOUNDARY_FILE = 'docs/permissions-boundary.json';

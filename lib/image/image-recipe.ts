@@ -19,7 +19,7 @@ import {
   imageTags,
   pipelineName,
 } from './image-names.ts';
-import { CLEAN_UP_STEP, type MachineImage } from './machine-image.ts';
+import type { MachineImage } from './machine-image.ts';
 
 const ROOT_DEVICE = '/dev/sda1';
 const LOG_RETENTION_DAYS = 30;
@@ -89,7 +89,8 @@ export class ImageRecipe extends Construct {
         componentArn: attrArn,
         ...(component.takesRelease ? { parameters: releaseParameters } : {}),
       };
-      return component.name === CLEAN_UP_STEP ? [...projectComponents, configuration] : [configuration];
+      // The clean-up removes the build instance's identity, keys and logs, so nothing may be installed after it.
+      return component.name === 'clean-up' ? [...projectComponents, configuration] : [configuration];
     });
     this.recipeArn = new CfnImageRecipe(this, 'Recipe', {
       name: `${name}-${image.contentHash.slice(0, HASH_PREFIX_LENGTH)}`,

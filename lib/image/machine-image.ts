@@ -18,12 +18,9 @@ export interface Release {
   readonly contentHash: string;
   /** Changes the content hashes of the images, but not that of the release. @default - none */
   readonly imagePatch?: ImagePatch | undefined;
-  /** The project's components, which run before `CLEAN_UP_STEP`. They too change only the images' hashes. @default - none */
+  /** The project's components, which run before the clean-up. They too change only the images' hashes. @default - none */
   readonly imageComponents?: readonly ProjectComponent[] | undefined;
 }
-
-/** Removes the build instance's identity, keys and logs, so it is the last step that changes an image. */
-export const CLEAN_UP_STEP = 'clean-up';
 
 interface ImageComponent {
   readonly name: string;
@@ -117,7 +114,7 @@ function listBuildSteps(kind: ImageKind, root: string): readonly Step[] {
     ...(kind === 'ring' ? [step('cassandra', { variables: cassandraVariables })] : []),
     step('release', { takesRelease: true }),
     kind === 'ring' ? step('ring') : step('service', { variables: caddyVariables }),
-    step(CLEAN_UP_STEP),
+    step('clean-up'),
     step('check', {
       phase: 'test',
       variables: kind === 'ring' ? { ...checkVariables, CASSANDRA_VERSION: CASSANDRA.version } : checkVariables,

@@ -7,7 +7,7 @@ import { MINUTE_SECONDS } from '../../app/platform/durations.ts';
 import { regionOfArn } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { runbookLink } from './runbook.ts';
-import { isUrgent, urgencyText } from './urgency.ts';
+import { isUrgent } from './urgency.ts';
 
 export interface Metric {
   readonly namespace: string;
@@ -92,6 +92,7 @@ export class Alarms extends Construct {
   ): void {
     const { periodSeconds = MINUTE_SECONDS, missing = 'notBreaching', wallClock = false, outOf } = options;
     const { topicArn, place: namePrefix, pagerTopicArn, runbookUrl } = this.props;
+    const urgency = isUrgent(title) ? 'Urgent' : 'Can wait until morning';
     const actions = pagerTopicArn !== undefined && isUrgent(title) ? [topicArn, pagerTopicArn] : [topicArn];
     const alarmName = [namePrefix, title, nameSuffix].filter((part) => part !== undefined).join(' / ');
     if (Token.isUnresolved(alarmName)) {
@@ -99,7 +100,7 @@ export class Alarms extends Construct {
     }
     new CfnAlarm(this, id, {
       alarmName,
-      alarmDescription: `${title}. ${urgencyText(title)}. ${runbookLink(title, runbookUrl)}`,
+      alarmDescription: `${title}. ${urgency}. ${runbookLink(title, runbookUrl)}`,
       comparisonOperator: when === 'above' ? 'GreaterThanThreshold' : 'LessThanThreshold',
       threshold,
       evaluationPeriods: outOf ?? periods,

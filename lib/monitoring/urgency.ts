@@ -32,8 +32,3 @@ const URGENT_TITLES: ReadonlySet<string> = new Set([
 export function isUrgent(title: string): boolean {
   return URGENT_TITLES.has(title);
 }
-
-/** The words in the alarm's description, with which its runbook entry begins too. */
-export function urgencyText(title: string): string {
-  return isUrgent(title) ? 'Urgent' : 'Can wait until morning';
-}

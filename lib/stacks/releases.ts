@@ -8,7 +8,7 @@ import { accountsSharingImages, type BakeLocation, bakeLocations } from '../../r
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
 import { requireBakingRegions } from '../../regions/image-components.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { applyBoundary, applyRoleSettings, type RoleSettings } from '../access-control.ts';
+import { applyBoundary, applyRoleSettings } from '../access-control.ts';
 import { BakeAccess } from '../image/bake-access.ts';
 import { BakeNetwork } from '../image/bake-network.ts';
 import { ImagePipeline } from '../image/image-build.ts';
@@ -40,7 +40,7 @@ export function createReleases(
 }
 
 /** Merges the settings of the account's environments. The first path wins. */
-function bakeRoleSettings(environments: readonly Environment[], location: BakeLocation): RoleSettings {
+function bakeRoleSettings(environments: readonly Environment[], location: BakeLocation): Environment['security'] {
   const settings = environments.flatMap(({ account, security }) => (account === location.account && security) || []);
   const isExtended = settings.some(({ boundaryAllows }) => boundaryAllows !== undefined);
   return {

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { anchorOf } from '../../../lib/monitoring/runbook.ts';
-import { isUrgent, urgencyText } from '../../../lib/monitoring/urgency.ts';
+import { isUrgent } from '../../../lib/monitoring/urgency.ts';
 import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 
 const PARTS = ['Urgency.', 'What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
@@ -65,7 +65,9 @@ test("each entry has the urgency of its alarm's description", () => {
   const inRunbook = entries.map(
     ({ heading, body }) => `${heading}. ${/^\*\*Urgency\.\*\* ([\w ]+)/m.exec(body)?.[1]}.`,
   );
-  expect(inRunbook).toEqual(entries.map(({ heading }) => `${heading}. ${urgencyText(heading)}.`));
+  expect(inRunbook).toEqual(
+    entries.map(({ heading }) => `${heading}. ${isUrgent(heading) ? 'Urgent' : 'Can wait until morning'}.`),
+  );
   const descriptions = fixtureAlarms.map(({ properties }) => String(properties['AlarmDescription']));
   expect(descriptions.filter((description) => !inRunbook.includes(description.split(' Runbook: ')[0] ?? ''))).toEqual(
     [],
