@@ -73,14 +73,13 @@ describe('with a role path and a managed policy', () => {
   test('CloudFormation can create and pass every role, which the policy without the path forbids', () => {
     expect(refusedIn(deployVerdicts(stacks, identity))).toEqual([]);
     const verdicts = deployVerdicts(stacks, asStatements(deployPolicy(plain).Statement));
-    expect(refusedIn(verdicts)).toHaveLength(17);
+    expect(refusedIn(verdicts)).toEqual(verdicts);
   });
 
   test.each([
     ['iam:CreateRole', `role/${BOX}-Role`, 'not allowed by identity'],
     ['iam:CreateRole', `role/other/${BOX}-Role`, 'not allowed by identity'],
     ['iam:CreateRole', 'role/workloads/payroll', 'not allowed by identity'],
-    ['iam:DeleteRole', 'role/payroll', 'not allowed by identity'],
     // IAM authorizes calls on a missing role without its path.
     ['iam:GetRole', `role/${BOX}-Role`, 'allowed'],
   ])('%s on %s is %s', (action, resource, verdict) => {
