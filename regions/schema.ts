@@ -187,7 +187,7 @@ export const environmentSchema = z.strictObject({
     { min: 1, max: 32, allowed: 'from 1 to 32 topics' },
   ).optional(),
   // An alarm's description is limited to 1,024 characters.
-  /** The URL of a copy of `docs/runbook.md`, to which alarms link. @default - they name that path */
+  /** The URL of a copy of `docs/runbook.md`, to which alarms link. @default - alarms name the relative path `docs/runbook.md` */
   runbookUrl: stringMatching(
     'an https URL of up to 512 characters, without a fragment or credentials',
     /^(?=.{1,512}$)https:\/\/[A-Za-z0-9.-]+(:\d+)?([/?][\w.~%!$&'()*+,;=:@/?-]*)?$/,

@@ -94,7 +94,7 @@ export async function readBootstrap(
 function findDefect({ stack, version }: Bootstrap, { versionMin }: Requirement): string | undefined {
   if (version === undefined) return 'the region is not bootstrapped';
   if (stack !== undefined && !isCreated(stack)) return `the stack ${stack.StackName} is ${stack.StackStatus}`;
-  return version < versionMin ? `has version ${version}, the templates need ${versionMin} or later` : undefined;
+  return version < versionMin ? `it has version ${version}, the templates need ${versionMin} or later` : undefined;
 }
 
 async function judgeOwn(state: Bootstrap, requirement: Requirement): Promise<BootstrapState> {
@@ -120,7 +120,7 @@ async function judgeShared(state: Bootstrap, requirement: Requirement): Promise<
     },
   });
   const defect = findDefect(state, requirement);
-  if (defect !== undefined) return refuse(defect.replace(/^has /, 'it has '));
+  if (defect !== undefined) return refuse(defect);
   const policies = await readAttachedPolicies(requirement.executionRoleArn).catch((error: unknown) =>
     isAwsError(error, 'NoSuchEntityException') ? undefined : Promise.reject(error),
   );

@@ -120,7 +120,7 @@ function removesRegion({ action }: Step, { after }: PlanInput): boolean {
 function bootstrapObjection({ setup: { bootstrapObstacles } }: Survey): string | undefined {
   if (bootstrapObstacles.length === 0) return undefined;
   const override = 'If this check is wrong, pass --skip-check bootstrap, which leaves that bootstrap as it is';
-  return listMessage('the CDK bootstrap does not serve these stacks:', [...bootstrapObstacles, override]);
+  return listMessage('the stacks cannot be deployed with the CDK bootstrap:', [...bootstrapObstacles, override]);
 }
 
 function setupObjection({ steps, setup }: Survey): string | undefined {

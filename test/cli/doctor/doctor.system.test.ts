@@ -275,7 +275,7 @@ test('reports an outdated bootstrap', async () => {
   await setBootstrapVersion(5);
   expect(await diagnose('bootstrap us-east-1')).toMatchObject({
     verdict: 'fault',
-    detail: 'has version 5, the templates need 6 or later',
+    detail: 'it has version 5, the templates need 6 or later',
   });
 });
 
