@@ -59,13 +59,9 @@ const GROUPS = {
     has: ({ passwords }) => passwords.hasOtherKeys,
     text: "Newer saved passwords are LOST, because the backup's Sync keys do not decrypt them",
   },
-  passwordSyncOff: {
-    has: ({ passwords }) => passwords.turnedOff !== undefined,
-    text: {
-      keep: 'Sync of passwords stays off',
-      discard: "Sync of passwords is turned on again, with the backup's passwords",
-      ask: 'Sync of passwords stays off if you keep the newer saved passwords, and is otherwise turned on again',
-    },
+  passwordSyncOn: {
+    has: ({ resumesPasswordSync }) => resumesPasswordSync,
+    text: "Sync of passwords is turned on again, with the backup's passwords, so deleted ones may come back",
   },
   historyKept: { has: ({ history }) => history === 'kept', text: 'Present password history stays' },
   historyLost: { has: ({ history }) => history === 'lost', text: 'Present password history is LOST' },

@@ -61,9 +61,7 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
     restored: uidsWhere(({ storage }) => STORAGE_SOURCES[storage] === 'backup'),
     kept: uidsWhere(({ storage }) => STORAGE_SOURCES[storage] === 'present'),
     withNewerPasswords: uidsWhere(({ passwords }) => keepsPasswords && passwords.records > 0),
-    withWipedPasswords: uidsWhere(({ passwords }) => keepsPasswords && passwords.turnedOff === 'wiped'),
   };
-  const withoutPasswordSync = uidsWhere(({ passwords }) => keepsPasswords && passwords.turnedOff !== undefined);
   inTransaction(database, () => {
     for (const [name, uids] of Object.entries(lists)) {
       database.exec(`CREATE TEMP TABLE ${name} (uid INTEGER PRIMARY KEY)`);
@@ -80,7 +78,7 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
     // A salvaged storage lacks most collections, so its devices must upload again too. An intact one stays as it is.
     if (isPresentNewer && present.state === 'salvaged') database.exec(COPY_KEPT);
     advanceTimestamps(database, now);
-    renewMetaRecords(database, new Set(withoutPasswordSync));
+    renewMetaRecords(database);
     if (isPresentNewer && present.state === 'intact') database.exec(COPY_KEPT);
     const uids = uidsWhere(({ history }) => history === 'kept');
     if (hasPresent) carryHistories(database, { uids, isPresentNewer, now });
@@ -94,14 +92,13 @@ function attachPresent(database: DatabaseSync, { present, isFolderNewer }: Recor
   return { hasPresent, isPresentNewer: hasPresent && isFolderNewer };
 }
 
-const IS_DROPPED = "uid NOT IN restored OR (name = 'passwords' AND uid IN withWipedPasswords)";
 /**
  * Discards unfinished batch uploads, and the backup's collections that are not restored. Those are only marked as
  * deleted, and the storage service removes their records later.
  */
 const DROP_UNRESTORED = `DELETE FROM main.batches; DELETE FROM main.batchRecords;
-  INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${IS_DROPPED};
-  DELETE FROM main.collections WHERE ${IS_DROPPED};
+  INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE uid NOT IN restored;
+  DELETE FROM main.collections WHERE uid NOT IN restored;
   DELETE FROM main.leases WHERE uid NOT IN restored`;
 const keepLatest = (table: string, time: string) =>
   `INSERT INTO main.${table} (uid, ${time}) SELECT uid, ${time} FROM present.${table} WHERE true
@@ -152,36 +149,23 @@ function advanceTimestamps(database: DatabaseSync, now: number): void {
 const globalSchema = z.looseObject({ syncID: z.string().min(1) });
 const syncIdsSchema = z.looseObject({ globalSyncID: z.string() });
 
-/** Replaces each user's sync id. @param withoutPasswordSync the uids whose sync of passwords stays off */
-function renewMetaRecords(database: DatabaseSync, withoutPasswordSync: ReadonlySet<number>): void {
+/** Replaces each user's sync id. */
+function renewMetaRecords(database: DatabaseSync): void {
   const selectPayload = database.prepare('SELECT payload FROM main.records WHERE collection = ? AND id = ?');
   const updatePayload = database.prepare('UPDATE main.records SET payload = ? WHERE collection = ? AND id = ?');
   const read = <Value>(collection: number, id: string, schema: z.ZodType<Value>) =>
     schema.safeParse(tryParseJson(String(selectPayload.get(collection, id)?.['payload']))).data;
-  for (const { uid, number } of database
-    .prepare("SELECT uid, number FROM main.collections WHERE name = 'meta'")
-    .all()) {
+  for (const { number } of database.prepare("SELECT number FROM main.collections WHERE name = 'meta'").all()) {
     const collection = Number(number);
     const metaGlobal = read(collection, 'global', globalSchema);
     if (metaGlobal === undefined) continue;
     const syncID = randomBytes(SYNC_ID_BYTES).toString('base64url');
-    const declinesPasswords = withoutPasswordSync.has(Number(uid));
-    if (declinesPasswords) {
-      const { declined } = metaGlobal;
-      metaGlobal['declined'] = [...new Set([...(Array.isArray(declined) ? declined : []), 'passwords'])];
-      removePasswordsEngine(metaGlobal);
-    }
     updatePayload.run(JSON.stringify({ ...metaGlobal, syncID }), collection, 'global');
     // `meta/syncids` holds a sync id for each engine (a data type, such as bookmarks). The record is valid only if it
     // references the id in `meta/global`, so update that reference. Otherwise desktop Firefox would find no id for an
     // engine and wipe that engine's records.
     const engineSyncIds = read(collection, 'syncids', syncIdsSchema);
     if (engineSyncIds?.globalSyncID !== metaGlobal.syncID) continue;
-    if (declinesPasswords) removePasswordsEngine(engineSyncIds);
     updatePayload.run(JSON.stringify({ ...engineSyncIds, globalSyncID: syncID }), collection, 'syncids');
   }
-}
-
-function removePasswordsEngine({ engines }: Readonly<Record<string, unknown>>): void {
-  Reflect.deleteProperty(Object(engines), 'passwords');
 }

@@ -11,7 +11,6 @@ export interface UserData {
   readonly isFirstSyncFinished: boolean;
   /** When the user last chose "Delete synced data", or 0. */
   readonly deletedAt: number;
-  readonly hasPasswords: boolean;
   /** Whether the user has turned the sync of passwords off. */
   readonly declinesPasswords: boolean;
 }
@@ -21,7 +20,6 @@ export const NO_DATA: UserData = {
   hasData: false,
   isFirstSyncFinished: false,
   deletedAt: 0,
-  hasPasswords: false,
   declinesPasswords: false,
 };
 
@@ -60,18 +58,18 @@ export interface PasswordChanges {
   readonly records: number;
   /** Whether there are newer records that the restored keys would not decrypt. These are always lost. */
   readonly hasOtherKeys: boolean;
-  /** Set if the user has turned the sync of passwords off. Desktop Firefox then also wipes them from the server. */
-  readonly turnedOff: 'wiped' | 'not-wiped' | undefined;
 }
 
 export interface UserPlan {
   readonly uid: number;
   readonly storage: StorageReason;
   readonly passwords: PasswordChanges;
+  /** Whether the backup's choice of data types undoes the user's later choice not to sync passwords. */
+  readonly resumesPasswordSync: boolean;
   readonly history: 'none' | 'kept' | 'lost';
 }
 
-const NO_CHANGES: PasswordChanges = { records: 0, hasOtherKeys: false, turnedOff: undefined };
+const NO_CHANGES: PasswordChanges = { records: 0, hasOtherKeys: false };
 
 /** @param keepsAccounts whether the present accounts stay */
 export function planUser(facts: UserFacts, keepsAccounts: boolean): UserPlan {
@@ -79,7 +77,15 @@ export function planUser(facts: UserFacts, keepsAccounts: boolean): UserPlan {
   const passwords = storage === 'restored' ? findPasswordChanges(facts) : NO_CHANGES;
   const keepsHistory = facts.history === 'valid' && facts.isAssigned;
   const history = keepsHistory ? 'kept' : 'lost';
-  return { uid: facts.uid, storage, passwords, history: facts.history === 'none' ? 'none' : history };
+  const resumesPasswordSync =
+    storage === 'restored' && facts.present.declinesPasswords && !facts.backup.declinesPasswords;
+  return {
+    uid: facts.uid,
+    storage,
+    passwords,
+    resumesPasswordSync,
+    history: facts.history === 'none' ? 'none' : history,
+  };
 }
 
 function chooseStorage({ isAssigned, backup, present }: UserFacts, keepsAccounts: boolean): StorageReason {
@@ -91,11 +97,9 @@ function chooseStorage({ isAssigned, backup, present }: UserFacts, keepsAccounts
   return 'restored';
 }
 
-function findPasswordChanges({ backup, present, newerPasswords, hasSameKeys }: UserFacts): PasswordChanges {
-  const wipe = present.hasPasswords ? 'not-wiped' : 'wiped';
+function findPasswordChanges({ newerPasswords, hasSameKeys }: UserFacts): PasswordChanges {
   return {
     records: hasSameKeys ? newerPasswords : 0,
     hasOtherKeys: !hasSameKeys && newerPasswords > 0,
-    turnedOff: present.declinesPasswords && !backup.declinesPasswords ? wipe : undefined,
   };
 }

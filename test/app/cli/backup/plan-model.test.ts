@@ -204,11 +204,8 @@ function restoreUser(user: User, old: Storage, options: Round & { readonly backu
 }
 
 function mergePasswords(restored: Storage, present: Storage, { keepsPasswords }: Round): string[] {
-  if (present.meta === 'off' && restored.meta !== 'off') {
-    if (!keepsPasswords) return ["Sync of passwords is turned on again, with the backup's passwords"];
-    Object.assign(restored, { meta: 'off', passwords: {} });
-    return ['Sync of passwords stays off'];
-  }
+  if (present.meta === 'off' && restored.meta !== 'off')
+    return ["Sync of passwords is turned on again, with the backup's passwords, so deleted ones may come back"];
   const newer = Object.entries(present.passwords).filter(([id, step]) => step > (restored.passwords[id] ?? 0));
   if (newer.length === 0) return [];
   if (present.keys !== restored.keys)

@@ -124,20 +124,14 @@ test('the plan names ten of 3,000 users, and only a dry run with --json names al
   expect(await joined()).toMatchObject({ count: 3000, users: { length: 10 } });
 });
 
-test('password sync that was turned off stays off, and passwords that no device has wiped stay', async () => {
-  const on = { ...GLOBAL, engines: { ...GLOBAL.engines, passwords: { version: 1, syncID: 'p' } }, declined: ['tabs'] };
-  write(META, 'global', JSON.stringify(on));
-  write(META, 'syncids', JSON.stringify({ globalSyncID: GLOBAL.syncID, engines: on.engines }));
+test("a user who has turned password sync off gets the backup's passwords and choice, and the plan says so", async () => {
   await backUp();
+  box.withRecords((records) => records.deleteCollections(PASSWORDS.uid, 'passwords'));
   write(META, 'global', JSON.stringify({ ...GLOBAL, declined: ['passwords'] }));
-  await restore('--keep-passwords');
-  const [global, syncIds] = ['global', 'syncids'].map((id) => JSON.parse(read(META, id) ?? ''));
-  expect([global.engines, syncIds.engines, global.declined]).toEqual([
-    GLOBAL.engines,
-    GLOBAL.engines,
-    ['tabs', 'passwords'],
-  ]);
+  const { stdout } = await restore('--keep-passwords');
   expect(read(PASSWORDS, 'bank')).toBe('old');
+  expect(read(META, 'global')).not.toContain('declined');
+  expect(stdout).toContain(`so deleted ones may come back (1 user):\n    ${email}\n`);
 });
 
 describe('over a damaged Sync database', () => {
