@@ -102,11 +102,12 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   // restores the copy or sets it aside. The copy is usually newer than any backup, so this restore leaves it and warns.
   const startRefusal = adviseOnCopies(folder).refusal;
   if (startRefusal !== undefined) warnings.push(startRefusal);
+  const { deletedData, emptyAtUpgrade } = records.plan?.groups ?? {};
   return {
     folder,
     ...description,
     ...prepared,
-    usersWithDeletedData: records.plan?.groups.deletedData?.count ?? 0,
+    usersWithDeletedData: (deletedData?.count ?? 0) + (emptyAtUpgrade?.count ?? 0),
     savedPasswords: records.savedPasswords,
     plan: records.plan,
     dryRun,

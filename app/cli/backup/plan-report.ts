@@ -31,6 +31,10 @@ const GROUPS = {
     has: ({ storage }) => storage === 'deletedData',
     text: 'Present Sync data stays, because the user chose "Delete synced data" after the backup',
   },
+  emptyAtUpgrade: {
+    has: ({ storage }) => storage === 'emptyAtUpgrade',
+    text: 'Sync data stays empty, because version 0.8.0 or earlier did not record whether the user deleted it or a device wiped it',
+  },
   joinedLater: {
     has: ({ storage }) => storage === 'joinedLater',
     text: 'Present Sync data stays, because the backup has none',

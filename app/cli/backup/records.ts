@@ -112,7 +112,8 @@ const FOLLOW_PRESENT_ACCOUNTS = `DELETE FROM main.addresses WHERE EXISTS (SELECT
 /** No timestamp is reused even if the clock is behind, and the next restore still finds each deletion. */
 const COPY_URLS_AND_TIMESTAMPS = `
   INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM present.addresses ORDER BY present.addresses.rowid;
-  ${keepLatest('users', 'modified')}; ${keepLatest('dataDeletions', 'deletedAt')}`;
+  ${keepLatest('users', 'modified')}; ${keepLatest('dataDeletions', 'deletedAt')};
+  ${keepLatest('dataDeletions', 'emptiedAt')}`;
 /** A uid's owner comes from the same database as its data. Other owners are kept, so that their uids stay taken. */
 const COPY_OWNERS = `DELETE FROM main.owners WHERE uid IN kept;
   INSERT OR IGNORE INTO main.owners SELECT uid, owner FROM present.owners`;

@@ -48,14 +48,15 @@ const payloadOf = (schema: Schema, collection: string, id: string) =>
 
 function readUserData(database: DatabaseSync, schema: Schema): ReadonlyMap<number, UserData> {
   const hasRow = (table: string) => `EXISTS (SELECT 1 FROM ${schema}.${table} WHERE uid = source.uid)`;
-  const select = database.prepare(`SELECT uid, ifnull(modified, 0) AS modified, ifnull(deletedAt, 0) AS deletedAt,
+  const select =
+    database.prepare(`SELECT uid, ifnull(modified, 0) AS modified, ifnull(deletedAt, 0) AS deletedAt, emptiedAt,
       ${hasRow('collections')} AS hasData,
       ${hasRow('leases')} AS hasLease, ${payloadOf(schema, 'meta', 'syncids')} IS NOT NULL AS hasSyncIds,
       ${payloadOf(schema, 'meta', 'global')} AS metaGlobal
     FROM (SELECT uid FROM ${schema}.collections UNION SELECT uid FROM ${schema}.dataDeletions) AS source
     LEFT JOIN ${schema}.users USING (uid) LEFT JOIN ${schema}.dataDeletions USING (uid)`);
   const users = new Map<number, UserData>();
-  for (const { uid, modified, deletedAt, hasData, hasLease, hasSyncIds, metaGlobal } of select.iterate()) {
+  for (const { uid, modified, deletedAt, emptiedAt, hasData, hasLease, hasSyncIds, metaGlobal } of select.iterate()) {
     const meta = metaGlobal === null ? undefined : parseMetaGlobal(String(metaGlobal));
     // The storage service reports such a record as missing once its lease has expired.
     const isAbandoned = meta !== undefined && isUnfinished(meta) && hasLease === 1 && hasSyncIds === 0;
@@ -64,6 +65,7 @@ function readUserData(database: DatabaseSync, schema: Schema): ReadonlyMap<numbe
       hasData: hasData === 1,
       isFirstSyncFinished: meta !== undefined && !isAbandoned,
       deletedAt: Number(deletedAt),
+      isEmptySinceUpgrade: hasData === 0 && emptiedAt === modified,
       declinesPasswords: meta?.declined.includes('passwords') === true && !meta.engines?.includes('passwords'),
     });
   }

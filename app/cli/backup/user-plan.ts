@@ -11,6 +11,8 @@ export interface UserData {
   readonly isFirstSyncFinished: boolean;
   /** When the user last chose "Delete synced data", or 0. */
   readonly deletedAt: number;
+  /** Whether the storage was empty at the upgrade from 0.8.0 or earlier, and has had no write since. */
+  readonly isEmptySinceUpgrade: boolean;
   /** Whether the user has turned the sync of passwords off. */
   readonly declinesPasswords: boolean;
 }
@@ -20,6 +22,7 @@ export const NO_DATA: UserData = {
   hasData: false,
   isFirstSyncFinished: false,
   deletedAt: 0,
+  isEmptySinceUpgrade: false,
   declinesPasswords: false,
 };
 
@@ -42,6 +45,7 @@ export interface UserFacts {
 export const STORAGE_SOURCES = {
   restored: 'backup',
   deletedData: 'present',
+  emptyAtUpgrade: 'present',
   joinedLater: 'present',
   unfinishedInBackup: 'present',
   notInBackup: 'nowhere',
@@ -93,6 +97,7 @@ function chooseStorage({ isAssigned, backup, present }: UserFacts, keepsAccounts
   if (!isAssigned) return keepsAccounts || backup.hasData ? 'unassigned' : 'notInBackup';
   if (!backup.hasData) return 'joinedLater';
   if (present.deletedAt > backup.modified) return 'deletedData';
+  if (present.isEmptySinceUpgrade && present.modified > backup.modified) return 'emptyAtUpgrade';
   if (present.hasData && !backup.isFirstSyncFinished) return 'unfinishedInBackup';
   return 'restored';
 }

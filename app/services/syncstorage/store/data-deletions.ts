@@ -6,12 +6,18 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { inTransaction } from './steps.ts';
 
-/** Not a migration, so that older releases still open the file. `deletedAt` is the timestamp of the deletion. */
+/**
+ * Not a migration, so that older releases still open the file. Like `users`, the table has at most one row for each uid.
+ *
+ * `deletedAt` is the timestamp of the deletion. Releases up to 0.8.0 recorded none, so `emptiedAt` has the timestamp of a
+ * storage that was empty at the upgrade, whether its user deleted it or a device wiped it.
+ */
 export function createDataDeletionsTable(database: DatabaseSync): void {
   if (database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'dataDeletions'").get() !== undefined) return;
-  // Up to 0.8.0, a restore took every empty storage for such a deletion. Those that are empty now keep that protection.
-  const statements = `CREATE TABLE dataDeletions (uid INTEGER PRIMARY KEY, deletedAt INTEGER NOT NULL) STRICT;
-    INSERT INTO dataDeletions SELECT uid, modified FROM users WHERE uid NOT IN (SELECT uid FROM collections)`;
+  const statements = `CREATE TABLE dataDeletions (
+      uid INTEGER PRIMARY KEY, deletedAt INTEGER NOT NULL DEFAULT 0, emptiedAt INTEGER NOT NULL DEFAULT 0
+    ) STRICT;
+    INSERT INTO dataDeletions (uid, emptiedAt) SELECT uid, modified FROM users WHERE uid NOT IN (SELECT uid FROM collections)`;
   inTransaction(database, () => database.exec(statements));
 }
 
@@ -20,7 +26,7 @@ export type NoteDataDeletion = (uid: number, deletedAt: number) => void;
 /** A deletion also covers the owner's former uids, to which a restore of the accounts can return them. */
 export function prepareDataDeletionNote(database: DatabaseSync): NoteDataDeletion {
   const upsert = database.prepare(
-    `INSERT INTO dataDeletions
+    `INSERT INTO dataDeletions (uid, deletedAt)
      SELECT uid, ?2 FROM (SELECT ?1 AS uid UNION SELECT uid FROM owners WHERE owner = (SELECT owner FROM owners WHERE uid = ?1))
      WHERE true ON CONFLICT (uid) DO UPDATE SET deletedAt = max(deletedAt, ?2)`,
   );

@@ -64,18 +64,26 @@ test('new users keep their own data and owner, and uids that are no longer assig
 });
 
 test("a deletion counts only if it is later than the user's last write in the backup", () => {
-  change(newerFile, {}, 'DELETE FROM collections; INSERT INTO dataDeletions VALUES (1, 3), (2, 2)');
+  change(newerFile, {}, 'DELETE FROM collections; INSERT INTO dataDeletions (uid, deletedAt) VALUES (1, 3), (2, 2)');
   expect(restore().map(({ storage }) => storage)).toEqual(['deletedData', 'restored']);
   expect(payloadsOf('tabs')).toEqual(['2 old']);
 });
 
-test('a storage that was empty at the upgrade from 0.8.0 counts as deleted, and one that is wiped later does not', () => {
-  const wipe = (uid: number) =>
-    `DELETE FROM collections WHERE uid = ${uid}; UPDATE users SET modified = 9 WHERE uid = ${uid}`;
+const wipe = (uid: number, time = 9) =>
+  `DELETE FROM collections WHERE uid = ${uid}; UPDATE users SET modified = ${time} WHERE uid = ${uid}`;
+
+test('a storage that was empty at the upgrade from 0.8.0 stays empty, and one that is wiped later does not', () => {
   change(newerFile, {}, `${wipe(1)}; DROP TABLE dataDeletions`);
   change(newerFile, {}, wipe(2));
-  restore();
+  expect(restore().map(({ storage }) => storage)).toEqual(['emptyAtUpgrade', 'restored']);
   expect(payloadsOf('tabs')).toEqual(['2 old']);
+});
+
+test('a storage that was empty at the upgrade is restored once a device has written to it', () => {
+  change(newerFile, {}, `${wipe(1)}; ${wipe(2)}; DROP TABLE dataDeletions`);
+  change(newerFile, { '1/tabs/a': 'new', '2/tabs/a': 'new' }, wipe(2, 20));
+  restore();
+  expect(payloadsOf('tabs')).toEqual(['1 old', '2 old']);
 });
 
 test.each([
