@@ -29,7 +29,7 @@ const GROUPS = {
   },
   deletedData: {
     has: ({ storage }) => storage === 'deletedData',
-    text: 'Present Sync data stays, because the user chose "Delete synced data" after the backup',
+    text: 'Present Sync data stays, because the user chose "Delete synced data" or deleted the account after the backup',
   },
   emptyAtUpgrade: {
     has: ({ storage }) => storage === 'emptyAtUpgrade',

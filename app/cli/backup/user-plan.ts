@@ -9,7 +9,7 @@ export interface UserData {
   readonly hasData: boolean;
   /** Whether devices would adopt the data. One that finds no usable `meta/global` wipes it, and uploads only its own. */
   readonly isFirstSyncFinished: boolean;
-  /** When the user last chose "Delete synced data", or 0. */
+  /** When the user last chose "Delete synced data" or deleted their account, or 0. */
   readonly deletedAt: number;
   /** Whether the storage was empty at the upgrade from 0.8.0 or earlier, and has had no write since. */
   readonly isEmptySinceUpgrade: boolean;

@@ -67,7 +67,7 @@ export interface StorageClient {
    * @returns false, without deleting anything, if any user belongs to another node
    */
   deleteData(users: readonly StorageUser[]): Promise<boolean>;
-  /** The same for "Delete synced data", which a restore of an earlier backup does not undo. */
+  /** The same for "Delete synced data" or a deleted account, which a restore of an earlier backup does not undo. */
   deleteDataByUser(users: readonly StorageUser[]): Promise<boolean>;
   /** Deletes what the node stores for a deleted account instead of a uid: the off switch of its password history. */
   forgetAccount(owner: string): Promise<void>;

@@ -228,7 +228,7 @@ export interface AdminOperations {
    * because restoring a backup advances those.
    */
   lastUploadOf(uid: number): Promise<number>;
-  /** Also erases the password history. `isByUser` marks "Delete synced data", which `picl-idp restore` does not undo. */
+  /** Also erases the password history. `isByUser` marks a deletion that `picl-idp restore` does not undo. */
   deleteData(uid: number, options?: { readonly isByUser?: boolean }): Promise<void>;
   /** Deletes what the password history still stores about an account that is now deleted, such as its off switch. */
   forgetAccount?(owner: string): Promise<void>;

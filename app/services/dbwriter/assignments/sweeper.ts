@@ -151,8 +151,9 @@ function createSweep({
     const isAccountDeleted = (await lookUpAccount(email)).state === 'deleted';
     const { user } = await store.findUser({ service: SYNC_SERVICE, email });
     const supersededUids = isSuperseded(previousUid, { uid, user }) ? [previousUid] : [];
-    const toDelete = [...supersededUids, ...(isAccountDeleted ? [uid] : [])].map((oldUid) => ({ uid: oldUid, node }));
-    if (toDelete.length > 0) await client.deleteData(toDelete);
+    const superseded = supersededUids.map((oldUid) => ({ uid: oldUid, node }));
+    if (isAccountDeleted) await client.deleteDataByUser([...superseded, { uid, node }]);
+    else if (superseded.length > 0) await client.deleteData(superseded);
     if (isAccountDeleted && user?.generation === RETIRED_GENERATION) {
       await deleteOwnedData(client, email);
       await client.forgetAccount(ownerOf(email));

@@ -1,6 +1,6 @@
 /**
- * Records when a user chose "Delete synced data", so that restoring an earlier backup does not undo it. The storage itself
- * cannot tell: a device's wipe also empties it, and the next sync fills it again.
+ * Records when a user chose "Delete synced data" or deleted their account, so that a restore does not undo it. The
+ * storage itself cannot tell: a device's wipe also empties it, and the next sync fills it again.
  */
 
 import type { DatabaseSync } from 'node:sqlite';

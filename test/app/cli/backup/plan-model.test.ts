@@ -195,7 +195,8 @@ function restoreUser(user: User, old: Storage, options: Round & { readonly backu
   const lines = user.history.length > 0 ? ['Present password history stays'] : [];
   const stays = (reason: string) => [...lines, `Present Sync data stays, because ${reason}`];
   if (!hasData(old)) return hasData(present) ? stays('the backup has none') : lines;
-  if (user.deletedAt > options.backupStep) return stays('the user chose "Delete synced data" after the backup');
+  if (user.deletedAt > options.backupStep)
+    return stays('the user chose "Delete synced data" or deleted the account after the backup');
   if (old.meta === 'unfinished' && hasData(present)) return stays('the backup caught the first sync unfinished');
   user.storage = old;
   if (present.keys !== undefined && present.keys !== old.keys && user.history.length > 0)

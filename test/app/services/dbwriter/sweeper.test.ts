@@ -20,7 +20,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   let ana: SealedAccountRecord;
   let email: string;
   let sweeper: Sweeper;
-  let storage: { revoked: Set<number>; deleted: Set<number>; isDown: boolean };
+  let storage: { revoked: Set<number>; deleted: Set<number>; deletedByUser: Set<number>; isDown: boolean };
   let aheadMs: number;
   let warnings: string[];
 
@@ -34,7 +34,10 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     lastUpload: async () => null,
     ownership: async () => ({ owned: [], foreignUids: [] }),
     takeConflicts: async () => [],
-    deleteDataByUser: () => Promise.reject(new Error('the sweeper does not act for a user')),
+    deleteDataByUser: (users) => {
+      for (const { uid } of users) storage.deletedByUser.add(uid);
+      return noting('deleted')(users);
+    },
     forgetAccount: async () => undefined,
     revokeTokens: async () => true,
     revoke: noting('revoked'),
@@ -55,7 +58,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     for (const node of [OWN, OTHER]) await store.addNode(service, { node, capacity: 10 });
     ana = await addAccount(store, 1);
     email = `${ana.uid}@accounts.example`;
-    storage = { revoked: new Set(), deleted: new Set(), isDown: false };
+    storage = { revoked: new Set(), deleted: new Set(), deletedByUser: new Set(), isDown: false };
     aheadMs = 0;
     warnings = [];
     sweeper = start();
@@ -94,6 +97,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await expectSwept({ revoked: [first], deleted: [] });
     await newUid();
     await expectSwept({ revoked: [first, second], deleted: [first] });
+    expect([...storage.deletedByUser]).toEqual([]);
   });
 
   test('all data of a deleted account are deleted, and stay listed for the purge', async () => {
@@ -102,6 +106,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await deleteAccount(store, ana);
     await store.retireUser(email);
     await expectSwept({ revoked: uids, deleted: uids });
+    expect([...storage.deletedByUser]).toEqual(uids);
     expect(await store.leftData(service, { leftBefore: Date.now() + 60_000, rowsMax: 10 })).toHaveLength(2);
   });
 
