@@ -90,7 +90,7 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   } else {
     const options = { staging, isFolderNewer, keepsAccounts, assignedUids, review };
     const step = (present: PresentRecords) => stageRecords(present, options, context);
-    records = await withPresentRecords({ folder, staging, isAnotherServer, mayMigrate: !dryRun }, step);
+    records = await withPresentRecords({ folder, staging, isAnotherServer }, step);
   }
   warnings.push(...records.warnings);
 

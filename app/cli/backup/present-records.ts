@@ -3,7 +3,7 @@
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { checkFreeSpace, measureFreeSpace } from '../../box/archive/disk.ts';
+import { checkFreeSpace } from '../../box/archive/disk.ts';
 import { RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { MIGRATIONS, openRecords } from '../../services/syncstorage/store/database.ts';
 import { recordsGaps, recordsVersion } from '../../storage/sqlite-completeness.ts';
@@ -27,8 +27,6 @@ interface PresentOptions {
   readonly staging: string;
   /** If so, the database is of no use, and is not read. */
   readonly isAnotherServer?: boolean;
-  /** Whether the database may be migrated in place, as by the next start, if the disk has no room for a copy. */
-  readonly mayMigrate: boolean;
 }
 
 /** @throws Error if the database cannot be read for a reason other than damage */
@@ -53,10 +51,11 @@ async function open(options: PresentOptions, scratch: Record<'copy' | 'salvage',
   // The latest changes are gone, and opening the database would destroy the evidence.
   if ((await findLostLog(file)) !== undefined) return { state: 'damaged' };
   const makeWritable = async () => {
-    const { size } = statSync(file);
-    // The data that stays is copied once more, into the staged database.
-    if (options.mayMigrate && (await measureFreeSpace(dirname(scratch.copy))) < 2 * size) return file;
-    await checkFreeSpace(dirname(scratch.copy), size);
+    await checkFreeSpace(dirname(scratch.copy), statSync(file).size).catch((error: Error) => {
+      throw new Error(
+        `${file} was left by a crash or an older release, and is read from a temporary copy: ${error.message}. Free that space, or start the server once and stop it, after which no copy is needed`,
+      );
+    });
     await copyDatabase(file, scratch.copy);
     return scratch.copy;
   };

@@ -215,7 +215,7 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
 async function carryPresentHistories(folder: string, staging: string): Promise<CarriedHistories | undefined> {
   const staged = realPathOf(join(staging, RECORDS_FILE));
   let isOpened = false;
-  return withPresentRecords({ folder, staging, mayMigrate: false }, (present) => {
+  return withPresentRecords({ folder, staging }, (present) => {
     isOpened = true;
     return present.state === 'intact' ? carryHistoriesIntoCopy(staged, present.uri, toSyncTime(Date.now())) : undefined;
   }).catch((error: unknown) => {

@@ -1,6 +1,15 @@
 /** Tests the plan that a restore prints, `--dry-run`, and restores over a damaged Sync database. */
 
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, test } from '@jest/globals';
@@ -105,6 +114,15 @@ describe('--dry-run', () => {
     expect(stdout).toMatch(/^present .*\nThis was a dry run/m);
     expect(readFolder()).toEqual(before);
   });
+});
+
+test('without space for a copy of an outdated database, the restore stops instead of migrating it', async () => {
+  await backUp();
+  change('DROP TABLE dataDeletions');
+  // The file is sparse, and SQLite ignores what follows its last page.
+  truncateSync(at('records.sqlite'), 2 ** 40);
+  await expect(restore()).rejects.toThrow('start the server once and stop it');
+  expect(() => change('SELECT * FROM dataDeletions')).toThrow('no such table');
 });
 
 test('the plan names ten of 3,000 users, and only a dry run with --json names all', async () => {
