@@ -18,7 +18,7 @@ import { refuseTerminalOutput } from './streams.ts';
 import { operatorNotes } from './summary.ts';
 
 const NOT_COMPACTED =
-  'This backup may hold deleted Sync data and erased password versions. Removing them needs free space for two copies of records.sqlite.';
+  'This backup may hold deleted Sync data and password versions, including erased ones. Removing them needs a second copy of records.sqlite, which could not be written: check the free space.';
 
 interface BackupOptions {
   /** The data folder, as given with `--data`. */

@@ -1,6 +1,6 @@
-/** Tests that a backup has no bytes of erased password versions, and keeps everything else. */
+/** Tests that a backup has no bytes of password versions, and keeps everything else. */
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync } from 'node:zlib';
@@ -19,11 +19,11 @@ const VERSIONS = `
   SELECT 1 + n % 2, 0, n, 1, 2, 2, 700, format('%s-%d-%.500c', iif(n % 2, 'ben', 'ana'), n, 'x') FROM numbers`;
 
 test.each([
-  ['nothing is erased', '', 40, 40],
-  ['an erasure awaits the cleaner', 'UPDATE passwordHistories SET uid = NULL WHERE number = 1', 0, 40],
-  ['the cleaner has removed a history', 'DELETE FROM passwordVersions WHERE history = 1', 0, 40],
-  ['all histories are erased', ERASE_ALL_HISTORIES, 0, 0],
-])('if %s, a backup has only the remaining versions', async (_name, erasure, anas, bens) => {
+  ['nothing is erased', ''],
+  ['an erasure awaits the cleaner', 'UPDATE passwordHistories SET uid = NULL WHERE number = 1'],
+  ['the cleaner has removed a history', 'DELETE FROM passwordVersions WHERE history = 1'],
+  ['all histories are erased', ERASE_ALL_HISTORIES],
+])('if %s, a backup has no versions', async (_name, erasure) => {
   const folder = tempDir();
   const box = await makeStoppedBox(join(folder, 'data'));
   fillRecords(box, 'ana');
@@ -34,8 +34,8 @@ test.each([
   const file = join(folder, 'backup.tar.gz');
   await command('backup', file, '--data', box.folder);
   const content = gunzipSync(readFileSync(file)).toString('latin1');
-  const count = (pattern: RegExp) => new Set(content.match(pattern)).size;
-  expect([count(/ana-\d+-x/g), count(/ben-\d+-x/g)]).toEqual([anas, bens]);
+  expect(content.match(/(ana|ben)-\d+-x/g)).toBeNull();
+  expect(content).toContain('sealed keys');
 });
 
 test('a copy without the tables of the history keeps its rows, schema version and incremental vacuum', async () => {
@@ -50,4 +50,17 @@ test('a copy without the tables of the history keeps its rows, schema version an
   using database = new DatabaseSync(file);
   const query = 'SELECT * FROM records, pragma_user_version, pragma_auto_vacuum';
   expect(database.prepare(query).all()).toEqual([{ payload: 'kept', user_version: 3, auto_vacuum: 2 }]);
+});
+
+test('a rebuild that fails leaves the copy as it was, and no partial file', async () => {
+  const folder = tempDir();
+  const file = join(folder, 'records.sqlite');
+  {
+    using database = new DatabaseSync(file);
+    database.exec('CREATE TABLE records (payload TEXT)');
+  }
+  const before = readFileSync(file);
+  writeFileSync(`${file}.new`, 'SQLite does not overwrite this');
+  expect(await compactRecords(folder)).toBe(false);
+  expect([readdirSync(folder), readFileSync(file)]).toEqual([['records.sqlite'], before]);
 });
