@@ -138,13 +138,13 @@ async function stageRecords(
 ): Promise<StagedRecords> {
   const { folder, keepPasswords, dryRun = false } = context;
   const { isFolderNewer, keepsAccounts } = options;
-  const state = isFolderNewer || present.state === 'missing' ? present.state : 'not-listed';
-  if (state === 'damaged' && keepPasswords === true) throw new Error(PASSWORDS_NOT_KEPT);
+  if (isFolderNewer && present.state === 'damaged' && keepPasswords === true) throw new Error(PASSWORDS_NOT_KEPT);
   const restore = { ...options, file: realPathOf(join(staging, RECORDS_FILE)), present, now: toSyncTime(Date.now()) };
   const users = planRecords(restore);
   const newer = countNewerPasswords(users);
   const plan = await summarizePlan(users, {
-    present: state,
+    present: present.state,
+    isFolderNewer,
     passwords: choosePasswords(newer, context),
     accountFolders: keepsAccounts ? [folder] : [staging, folder],
     namesAll: dryRun,
@@ -152,7 +152,7 @@ async function stageRecords(
   await review(plan);
   const passwords = plan.passwords === 'ask' && !dryRun ? await askToKeep(newer) : plan.passwords;
   if (!dryRun) applyRecordsPlan(restore, { users, keepsPasswords: passwords === 'keep' });
-  const isCompared = state === 'intact' || state === 'salvaged';
+  const isCompared = isFolderNewer && present.uri !== undefined;
   const result = isCompared
     ? passwordResult(newer, passwords, context)
     : notCompared(isFolderNewer ? 'unreadable' : 'not-listed', context);

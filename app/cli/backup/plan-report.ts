@@ -43,13 +43,9 @@ const GROUPS = {
     has: ({ storage }) => storage === 'unfinishedInBackup',
     text: 'Present Sync data stays, because the backup caught the first sync unfinished',
   },
-  notInBackup: {
-    has: ({ storage }) => storage === 'notInBackup',
-    text: "Present Sync data is LOST, because the backup's accounts do not know it",
-  },
   unassigned: {
     has: ({ storage }) => storage === 'unassigned',
-    text: 'Sync data is not restored, because its account is deleted or has other storage',
+    text: 'Sync data is LOST, because no account uses it after the restore',
   },
   newerPasswords: {
     has: ({ passwords }) => passwords.records > 0,
@@ -73,22 +69,23 @@ const GROUPS = {
 
 type GroupName = keyof typeof GROUPS;
 
-/** The state of the present Sync data. `not-listed`: it may be older than the backup, or another server's. */
-type PresentState = PresentRecords['state'];
-
-const PRESENT_TEXTS: Readonly<Record<PresentState, string | undefined>> = {
+const PRESENT_TEXTS: Readonly<Record<PresentRecords['state'], string | undefined>> = {
   intact: undefined,
   missing: `The folder has no ${RECORDS_FILE}. A backup's password history is never restored.`,
   salvaged: `The present ${RECORDS_FILE} is damaged. Only its saved passwords can stay; its other data and any password history are LOST.`,
   damaged: `The present ${RECORDS_FILE} is damaged. All of it is LOST, including newer saved passwords and any password history.`,
   'too-new': `A newer release has changed the present ${RECORDS_FILE}. All of it is LOST, including any password history.`,
-  'not-listed':
-    'The folder does not list this backup. Its present Sync data is LOST, and so is any password history not named below.',
+  'other-server': `The present ${RECORDS_FILE} is another server's. All of it is LOST, including any password history.`,
 };
+
+const MAY_BE_OLDER =
+  'The data folder has no record of this backup, so the two cannot be compared. Present Sync data and saved passwords are LOST, unless named below.';
 
 /** The field `plan` of `restore --json`. */
 export interface PlanSummary {
-  readonly present: PresentState;
+  readonly present: PresentRecords['state'];
+  /** Whether the data folder lists the backup, and so is at least as new. */
+  readonly isFolderNewer: boolean;
   readonly passwords: PasswordChoice;
   /** Only the groups that have users. */
   readonly groups: Partial<Record<GroupName, { readonly count: number; readonly users: readonly string[] }>>;
@@ -101,7 +98,7 @@ interface SummaryOptions extends Omit<PlanSummary, 'groups'> {
 }
 
 export async function summarizePlan(users: readonly UserPlan[], options: SummaryOptions): Promise<PlanSummary> {
-  const { present, passwords, accountFolders, namesAll } = options;
+  const { accountFolders, namesAll, ...summary } = options;
   const names = await Promise.all(accountFolders.map(readNames));
   const nameOf = ({ uid }: UserPlan) => names.find((known) => known.has(uid))?.get(uid) ?? `Sync uid ${uid}`;
   const groups: PlanSummary['groups'] = {};
@@ -110,7 +107,7 @@ export async function summarizePlan(users: readonly UserPlan[], options: Summary
     const named = namesAll ? members : members.slice(0, NAMES_MAX);
     if (members.length > 0) groups[name] = { count: members.length, users: named.map(nameOf) };
   }
-  return { present, passwords, groups };
+  return { ...summary, groups };
 }
 
 /** Maps Sync uids to email addresses, or to the uids of external and deleted accounts. */
@@ -143,8 +140,9 @@ export function formatPlan(accounts: 'kept' | 'restored', plan: PlanSummary | un
   return escapeForTerminal(['Plan:', ...lines.map((line) => `  ${line}`)].join('\n'));
 }
 
-function formatGroups({ present, passwords, groups }: PlanSummary): readonly string[] {
+function formatGroups({ present, isFolderNewer, passwords, groups }: PlanSummary): readonly string[] {
   const lines = [PRESENT_TEXTS[present]].filter((line) => line !== undefined);
+  if (!isFolderNewer && (present === 'intact' || present === 'salvaged')) lines.push(MAY_BE_OLDER);
   for (const [name, { count, users }] of Object.entries(groups)) {
     const { text } = GROUPS[name as GroupName];
     const more = count > NAMES_MAX ? `, and ${count - NAMES_MAX} more` : '';

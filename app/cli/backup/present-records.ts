@@ -19,7 +19,7 @@ export type PresentRecords =
       /** For `ATTACH`. It has the current schema, and no committed batch that is not yet applied. */
       readonly uri: string;
     }
-  | { readonly state: 'missing' | 'damaged' | 'too-new' | 'not-listed'; readonly uri?: undefined };
+  | { readonly state: 'missing' | 'damaged' | 'too-new' | 'other-server'; readonly uri?: undefined };
 
 interface PresentOptions {
   readonly folder: string;
@@ -47,7 +47,7 @@ export async function withPresentRecords<Value>(
 async function open(options: PresentOptions, scratch: Record<'copy' | 'salvage', string>): Promise<PresentRecords> {
   const file = join(options.folder, RECORDS_FILE);
   if (!existsSync(file)) return { state: 'missing' };
-  if (options.isAnotherServer) return { state: 'not-listed' };
+  if (options.isAnotherServer) return { state: 'other-server' };
   // The latest changes are gone, and opening the database would destroy the evidence.
   if ((await findLostLog(file)) !== undefined) return { state: 'damaged' };
   const makeWritable = async () => {

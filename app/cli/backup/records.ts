@@ -46,10 +46,10 @@ export interface RecordsPlan {
 
 /** @throws RecordsRefused if a newer release wrote the backup */
 export function planRecords(restore: RecordsRestore): readonly UserPlan[] {
-  const { assignedUids, keepsAccounts, now } = restore;
+  const { assignedUids, now } = restore;
   using database = openRecords(restore.file);
   const facts = readUserFacts(database, { ...attachPresent(database, restore), assignedUids, now });
-  return facts.map((user) => planUser(user, keepsAccounts));
+  return facts.map(planUser);
 }
 
 export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPasswords }: RecordsPlan): void {

@@ -48,7 +48,6 @@ export const STORAGE_SOURCES = {
   emptyAtUpgrade: 'present',
   joinedLater: 'present',
   unfinishedInBackup: 'present',
-  notInBackup: 'nowhere',
   unassigned: 'nowhere',
   /** There is nothing to restore or to lose. */
   empty: 'nowhere',
@@ -75,9 +74,8 @@ export interface UserPlan {
 
 const NO_CHANGES: PasswordChanges = { records: 0, hasOtherKeys: false };
 
-/** @param keepsAccounts whether the present accounts stay */
-export function planUser(facts: UserFacts, keepsAccounts: boolean): UserPlan {
-  const storage = chooseStorage(facts, keepsAccounts);
+export function planUser(facts: UserFacts): UserPlan {
+  const storage = chooseStorage(facts);
   const passwords = storage === 'restored' ? findPasswordChanges(facts) : NO_CHANGES;
   const keepsHistory = facts.history === 'valid' && facts.isAssigned;
   const history = keepsHistory ? 'kept' : 'lost';
@@ -92,9 +90,9 @@ export function planUser(facts: UserFacts, keepsAccounts: boolean): UserPlan {
   };
 }
 
-function chooseStorage({ isAssigned, backup, present }: UserFacts, keepsAccounts: boolean): StorageReason {
+function chooseStorage({ isAssigned, backup, present }: UserFacts): StorageReason {
   if (!backup.hasData && !present.hasData) return 'empty';
-  if (!isAssigned) return keepsAccounts || backup.hasData ? 'unassigned' : 'notInBackup';
+  if (!isAssigned) return 'unassigned';
   if (!backup.hasData) return 'joinedLater';
   if (present.deletedAt > backup.modified) return 'deletedData';
   if (present.isEmptySinceUpgrade && present.modified > backup.modified) return 'emptyAtUpgrade';

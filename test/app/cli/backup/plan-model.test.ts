@@ -174,18 +174,16 @@ function restoreModel(model: Model, backup: Model, one: Round): Record<string, n
     }
     const lines = model.assigned.includes(uid)
       ? restoreUser(user, old.storage, { ...one, backupStep: backup.step })
-      : dropUser(user, old.storage, one);
+      : dropUser(user, old.storage);
     for (const line of lines) plan[line] = [...(plan[line] ?? []), uid];
   }
   return plan;
 }
 
-function dropUser(user: User, old: Storage, { loss }: Round): string[] {
+function dropUser(user: User, old: Storage): string[] {
   const lines = user.history.length > 0 ? ['Present password history is LOST'] : [];
-  if (loss === 'accounts' && hasData(user.storage) && !hasData(old))
-    lines.push("Present Sync data is LOST, because the backup's accounts do not know it");
-  else if (hasData(user.storage) || hasData(old))
-    lines.push('Sync data is not restored, because its account is deleted or has other storage');
+  if (hasData(user.storage) || hasData(old))
+    lines.push('Sync data is LOST, because no account uses it after the restore');
   Object.assign(user, { storage: { passwords: {} }, history: [] });
   return lines;
 }

@@ -101,7 +101,8 @@ test('a folder that is older than the backup keeps only the histories that were 
   copyFileSync(join(root, 'older'), recordsFile());
   rmSync(join(box.folder, 'backups'));
   expect((await restore()).plan).toMatchObject({
-    present: 'not-listed',
+    present: 'intact',
+    isFolderNewer: false,
     groups: { historyKept: { users: ['ben'] }, historyLost: { users: ['ana'] } },
   });
   expect(await listVersions()).toEqual([[], ['first of Ben']]);
