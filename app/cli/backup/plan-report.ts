@@ -16,10 +16,22 @@ import type { UserPlan } from './user-plan.ts';
 /** For each group. This also keeps `--json` within the 24,000 characters that SSM returns from a box on AWS. */
 const NAMES_MAX = 10;
 
+interface Wording {
+  readonly passwords: PasswordChoice;
+  /** What stays of a storage that is not restored. */
+  readonly stays: string;
+}
+
 interface Group {
   readonly has: (user: UserPlan) => boolean;
-  readonly text: string | Readonly<Record<PasswordChoice, string>>;
+  readonly text: string | ((wording: Wording) => string);
 }
+
+const NEWER_PASSWORDS_TEXTS: Readonly<Record<PasswordChoice, string>> = {
+  keep: 'Newer saved passwords stay',
+  discard: 'Newer saved passwords are LOST, and deleted ones come back',
+  ask: 'Newer saved passwords stay if you keep them, and are otherwise LOST',
+};
 
 /** The keys are part of `restore --json`. */
 const GROUPS = {
@@ -29,7 +41,8 @@ const GROUPS = {
   },
   deletedData: {
     has: ({ storage }) => storage === 'deletedData',
-    text: 'Present Sync data stays, because the user chose "Delete synced data" or deleted the account after the backup',
+    text: ({ stays }) =>
+      `${stays}, because the user chose "Delete synced data" or deleted the account after the backup`,
   },
   emptyAtUpgrade: {
     has: ({ storage }) => storage === 'emptyAtUpgrade',
@@ -37,11 +50,11 @@ const GROUPS = {
   },
   joinedLater: {
     has: ({ storage }) => storage === 'joinedLater',
-    text: 'Present Sync data stays, because the backup has none',
+    text: ({ stays }) => `${stays}, because the backup has none`,
   },
   unfinishedInBackup: {
     has: ({ storage }) => storage === 'unfinishedInBackup',
-    text: 'Present Sync data stays, because the backup caught the first sync unfinished',
+    text: ({ stays }) => `${stays}, because the backup caught the first sync unfinished`,
   },
   unassigned: {
     has: ({ storage }) => storage === 'unassigned',
@@ -49,11 +62,7 @@ const GROUPS = {
   },
   newerPasswords: {
     has: ({ passwords }) => passwords.records > 0,
-    text: {
-      keep: 'Newer saved passwords stay',
-      discard: 'Newer saved passwords are LOST, and deleted ones come back',
-      ask: 'Newer saved passwords stay if you keep them, and are otherwise LOST',
-    },
+    text: ({ passwords }) => NEWER_PASSWORDS_TEXTS[passwords],
   },
   otherKeys: {
     has: ({ passwords }) => passwords.hasOtherKeys,
@@ -143,10 +152,11 @@ export function formatPlan(accounts: 'kept' | 'restored', plan: PlanSummary | un
 function formatGroups({ present, isFolderNewer, passwords, groups }: PlanSummary): readonly string[] {
   const lines = [PRESENT_TEXTS[present]].filter((line) => line !== undefined);
   if (!isFolderNewer && (present === 'intact' || present === 'salvaged')) lines.push(MAY_BE_OLDER);
+  const stays = present === 'salvaged' ? 'Only the present saved passwords stay' : 'Present Sync data stays';
   for (const [name, { count, users }] of Object.entries(groups)) {
     const { text } = GROUPS[name as GroupName];
     const more = count > NAMES_MAX ? `, and ${count - NAMES_MAX} more` : '';
-    lines.push(`${typeof text === 'string' ? text : text[passwords]} (${countOf(count, 'user')}):`);
+    lines.push(`${typeof text === 'string' ? text : text({ passwords, stays })} (${countOf(count, 'user')}):`);
     lines.push(`  ${users.slice(0, NAMES_MAX).join(', ')}${more}`);
   }
   const isShortened = Object.values(groups).some(({ count }) => count > NAMES_MAX);

@@ -191,7 +191,8 @@ function dropUser(user: User, old: Storage): string[] {
 function restoreUser(user: User, old: Storage, options: Round & { readonly backupStep: number }): string[] {
   const present = user.storage;
   const lines = user.history.length > 0 ? ['Present password history stays'] : [];
-  const stays = (reason: string) => [...lines, `Present Sync data stays, because ${reason}`];
+  const what = options.loss === 'damage' ? 'Only the present saved passwords stay' : 'Present Sync data stays';
+  const stays = (reason: string) => [...lines, `${what}, because ${reason}`];
   if (!hasData(old)) return hasData(present) ? stays('the backup has none') : lines;
   if (user.deletedAt > options.backupStep)
     return stays('the user chose "Delete synced data" or deleted the account after the backup');

@@ -172,6 +172,9 @@ describe('over a damaged Sync database', () => {
 
   test("the passwords are kept if the damage is elsewhere, and a new user's devices upload the rest again", async () => {
     zeroPageWith('bookmark e');
+    expect((await restore('--dry-run')).stdout).toContain(
+      'Only the present saved passwords stay, because the backup has none',
+    );
     const { savedPasswords, plan } = JSON.parse((await restore('--keep-passwords', '--json')).stdout);
     expect([savedPasswords.outcome, plan.present]).toEqual(['kept', 'salvaged']);
     expect([read(PASSWORDS, 'bank'), read(BENS, 'bank'), read(ANAS, 'b')]).toEqual(['new', 'of Ben', undefined]);
