@@ -5,45 +5,19 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { RECORD_OVERHEAD_BYTES } from '../../services/syncstorage/rules.ts';
-import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
+import { inTransaction } from '../../services/syncstorage/store/database.ts';
+import { INSERT_VERSION, KEYS_BYTES_MAX } from '../../services/syncstorage/store/password-history/recording.ts';
 import {
   ERASE_ALL_HISTORIES,
   PASSWORD_HISTORY_TABLES,
   ROLLBACK_TRIGGERS,
 } from '../../services/syncstorage/store/password-history/schema.ts';
 import { readColumn, readWithLog } from './inspecting.ts';
-import type { UserFacts } from './user-plan.ts';
-
-/** As when the storage service records keys. */
-const KEYS_BYTES_MAX = 8192;
-
-/**
- * Lists the uids that have a history in the attached database `present`.
- * @param isPresentNewer whether `present` is known to be at least as new as `main`
- */
-export function listPresentHistories(
-  database: DatabaseSync,
-  isPresentNewer: boolean,
-): ReadonlyMap<number, UserFacts['history']> {
-  const rows = database.prepare(LIST_HISTORIES).all(Number(isPresentNewer));
-  return new Map(rows.map(({ uid, isValid }) => [Number(uid), isValid === 1 ? 'valid' : 'outdated']));
-}
-
-/** A history is valid if `main` has no other owner for its uid, and no later erasure or off switch. */
-const LIST_HISTORIES = `SELECT uid,
-    presentOwner.owner = ifnull(mainOwner.owner, iif(?1, presentOwner.owner, NULL))
-      AND coalesce(presentAccount.isEnabled, mainAccount.isEnabled, 1)
-      AND (?1 OR ifnull(mainAccount.erasedAt, 0) <= ifnull(presentAccount.erasedAt, 0)) AS isValid
-  FROM present.passwordHistories AS source
-  LEFT JOIN present.owners AS presentOwner USING (uid) LEFT JOIN main.owners AS mainOwner USING (uid)
-  LEFT JOIN present.passwordHistoryAccounts AS presentAccount ON presentAccount.owner = presentOwner.owner
-  LEFT JOIN main.passwordHistoryAccounts AS mainAccount ON mainAccount.owner = presentOwner.owner
-  WHERE uid IS NOT NULL AND uid NOT IN (SELECT uid FROM present.passwordHistoryGaps WHERE mustErase)`;
 
 interface CarryOptions {
   /** The users who keep their history. */
   readonly uids: readonly number[];
-  readonly isPresentNewer: boolean;
+  readonly isFolderNewer: boolean;
   /** Hundredths of a second since the epoch. */
   readonly now: number;
 }
@@ -52,12 +26,10 @@ interface CarryOptions {
  * Copies histories, settings and off switches from the attached database `present`. Call it after `ERASE_ALL_HISTORIES`,
  * and after all other changes, which the rollback triggers would take for those of an older release.
  */
-export function carryHistories(database: DatabaseSync, { uids, isPresentNewer, now }: CarryOptions): void {
-  database.prepare(COPY_SWITCHES).run(Number(isPresentNewer));
+export function carryHistories(database: DatabaseSync, { uids, isFolderNewer, now }: CarryOptions): void {
+  database.prepare(COPY_SWITCHES).run(Number(isFolderNewer));
   if (database.prepare('SELECT 1 FROM present.passwordHistorySettings').get() === undefined) return;
-  // The versions' times are readings of this clock.
-  if (database.prepare("SELECT 1 FROM present.sqlite_schema WHERE name = 'passwordHistoryClock'").get() !== undefined)
-    database.exec(COPY_CLOCK);
+  database.exec(COPY_CLOCK);
   database.prepare(COPY_HISTORIES).run(JSON.stringify(uids));
   database.exec(COPY_VERSIONS);
   database.prepare(ADD_REPLACED_KEYS).run(now);
@@ -67,13 +39,12 @@ export function carryHistories(database: DatabaseSync, { uids, isPresentNewer, n
 const COPY_SWITCHES = `INSERT INTO main.passwordHistoryAccounts SELECT * FROM present.passwordHistoryAccounts WHERE true
   ON CONFLICT (owner) DO UPDATE SET isEnabled = excluded.isEnabled, erasedAt = max(erasedAt, excluded.erasedAt)
   WHERE ?1 OR NOT excluded.isEnabled OR excluded.erasedAt >= erasedAt`;
+/** The versions' times are readings of this clock. */
 const COPY_CLOCK = `DELETE FROM main.passwordHistoryClock;
   INSERT INTO main.passwordHistoryClock SELECT * FROM present.passwordHistoryClock`;
 const COPY_HISTORIES = `INSERT INTO main.passwordHistories
   SELECT * FROM present.passwordHistories WHERE uid IN (SELECT value FROM json_each(?))`;
 const IS_CARRIED = 'history IN (SELECT number FROM main.passwordHistories)';
-const INSERT_VERSION =
-  'INSERT INTO main.passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)';
 const VERSION_BYTES = `octet_length(payload) + ${RECORD_OVERHEAD_BYTES}`;
 const IS_KEYS = `name = 'crypto' AND id = 'keys' AND octet_length(payload) BETWEEN 1 AND ${KEYS_BYTES_MAX}`;
 /**
@@ -102,29 +73,8 @@ const ADD_REPLACED_KEYS = `${INSERT_VERSION}
 const COUNT_BYTES = `UPDATE main.passwordHistories SET bytes = (
   SELECT ifnull(sum(version.bytes), 0) FROM main.passwordVersions AS version WHERE history = number AND isKeys = 0)`;
 
-/** The numbers of users who keep their present history, and who lose it. */
-export type CarriedHistories = Readonly<Record<'kept' | 'lost', number>>;
-
-/**
- * Gives the staged copy of a single database the present history. Call {@link erasePasswordHistory} first.
- * @param presentUri an intact database
- * @returns undefined, without touching the copy, if the present database has no history
- */
-export function carryHistoriesIntoCopy(copy: string, presentUri: string, now: number): CarriedHistories | undefined {
-  {
-    using present = new DatabaseSync(presentUri, { readOnly: true });
-    if (present.prepare('SELECT 1 FROM passwordHistorySettings').get() === undefined) return undefined;
-  }
-  using database = openRecords(copy, { finishesCommits: false });
-  database.prepare('ATTACH ? AS present').run(presentUri);
-  return inTransaction(database, () => {
-    // The accounts stay, so a uid that the copy does not know yet still has its present owner.
-    database.exec('INSERT OR IGNORE INTO main.owners SELECT * FROM present.owners');
-    const histories = listPresentHistories(database, false);
-    const uids = [...histories.keys()].filter((uid) => histories.get(uid) === 'valid');
-    carryHistories(database, { uids, isPresentNewer: false, now });
-    return { kept: uids.length, lost: histories.size - uids.length };
-  });
+export function hasPasswordHistory(file: string): boolean {
+  return readColumn(file, 'SELECT days FROM passwordHistorySettings').length > 0;
 }
 
 /**
@@ -147,13 +97,9 @@ export async function readOffSwitches(file: string, scratch: string): Promise<re
   }
 }
 
-/**
- * Erases all versions in the copy, because users may have erased them since, and applies the present off switches.
- * @returns whether the copy had a history
- */
-export function erasePasswordHistory(copy: string, ownersWithoutHistory: readonly string[]): boolean {
-  const hasHistory = readColumn(copy, 'SELECT days FROM passwordHistorySettings').length > 0;
-  if (!hasHistory && ownersWithoutHistory.length === 0) return false;
+/** Erases all versions in a copy that gets nothing else from the present database, and applies the present off switches. */
+export function erasePasswordHistory(copy: string, ownersWithoutHistory: readonly string[]): void {
+  if (!hasPasswordHistory(copy) && ownersWithoutHistory.length === 0) return;
   using database = new DatabaseSync(copy);
   // A copy from an older release lacks the tables.
   database.exec(PASSWORD_HISTORY_TABLES);
@@ -164,5 +110,4 @@ export function erasePasswordHistory(copy: string, ownersWithoutHistory: readonl
     database.exec(ERASE_ALL_HISTORIES);
     for (const owner of ownersWithoutHistory) turnOff.run(owner);
   });
-  return hasHistory;
 }

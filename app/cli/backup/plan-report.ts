@@ -17,6 +17,7 @@ import type { UserPlan } from './user-plan.ts';
 const NAMES_MAX = 10;
 
 interface Wording {
+  readonly source: 'backup' | 'copy';
   readonly passwords: PasswordChoice;
   /** What stays of a storage that is not restored. */
   readonly stays: string;
@@ -37,12 +38,12 @@ const NEWER_PASSWORDS_TEXTS: Readonly<Record<PasswordChoice, string>> = {
 const GROUPS = {
   restored: {
     has: ({ storage }) => storage === 'restored',
-    text: 'Sync data comes from the backup',
+    text: ({ source }) => `Sync data comes from the ${source}`,
   },
   deletedData: {
     has: ({ storage }) => storage === 'deletedData',
-    text: ({ stays }) =>
-      `${stays}, because the user chose "Delete synced data" or deleted the account after the backup`,
+    text: ({ stays, source }) =>
+      `${stays}, because the user chose "Delete synced data" or deleted the account after the ${source}`,
   },
   emptyAtUpgrade: {
     has: ({ storage }) => storage === 'emptyAtUpgrade',
@@ -80,15 +81,12 @@ type GroupName = keyof typeof GROUPS;
 
 const PRESENT_TEXTS: Readonly<Record<PresentRecords['state'], string | undefined>> = {
   intact: undefined,
-  missing: `The folder has no ${RECORDS_FILE}. A backup's password history is never restored.`,
+  missing: `The folder has no ${RECORDS_FILE}. No password history is restored.`,
   salvaged: `The present ${RECORDS_FILE} is damaged. Only its saved passwords can stay; its other data and any password history are LOST.`,
-  damaged: `The present ${RECORDS_FILE} is damaged. All of it is LOST, including newer saved passwords and any password history.`,
+  damaged: `The present ${RECORDS_FILE} is unreadable or damaged. All of it is LOST, including newer saved passwords and any password history.`,
   'too-new': `A newer release has changed the present ${RECORDS_FILE}. All of it is LOST, including any password history.`,
   'other-server': `The present ${RECORDS_FILE} is another server's. All of it is LOST, including any password history.`,
 };
-
-const MAY_BE_OLDER =
-  'The data folder has no record of this backup, so the two cannot be compared. Present Sync data and saved passwords are LOST, unless named below.';
 
 /** The field `plan` of `restore --json`. */
 export interface PlanSummary {
@@ -144,19 +142,33 @@ export function formatPlan(accounts: 'kept' | 'restored', plan: PlanSummary | un
     accounts === 'kept'
       ? 'The present accounts stay.'
       : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end.',
-    ...(plan === undefined ? ['The backup has no Sync data.'] : formatGroups(plan)),
+    ...(plan === undefined ? ['The backup has no Sync data.'] : formatGroups(plan, 'backup')),
   ];
+  return formatLines(lines);
+}
+
+export function formatCopyPlan(plan: PlanSummary): string {
+  return formatLines(formatGroups(plan, 'copy'));
+}
+
+function formatLines(lines: readonly string[]): string {
   return escapeForTerminal(['Plan:', ...lines.map((line) => `  ${line}`)].join('\n'));
 }
 
-function formatGroups({ present, isFolderNewer, passwords, groups }: PlanSummary): readonly string[] {
+function formatGroups(
+  { present, isFolderNewer, passwords, groups }: PlanSummary,
+  source: Wording['source'],
+): readonly string[] {
   const lines = [PRESENT_TEXTS[present]].filter((line) => line !== undefined);
-  if (!isFolderNewer && (present === 'intact' || present === 'salvaged')) lines.push(MAY_BE_OLDER);
+  if (!isFolderNewer && (present === 'intact' || present === 'salvaged'))
+    lines.push(
+      `The ${source} may be newer than the data folder. Present Sync data and saved passwords are LOST, unless named below.`,
+    );
   const stays = present === 'salvaged' ? 'Only the present saved passwords stay' : 'Present Sync data stays';
   for (const [name, { count, users }] of Object.entries(groups)) {
     const { text } = GROUPS[name as GroupName];
     const more = count > NAMES_MAX ? `, and ${count - NAMES_MAX} more` : '';
-    lines.push(`${typeof text === 'string' ? text : text({ passwords, stays })} (${countOf(count, 'user')}):`);
+    lines.push(`${typeof text === 'string' ? text : text({ source, passwords, stays })} (${countOf(count, 'user')}):`);
     lines.push(`  ${users.slice(0, NAMES_MAX).join(', ')}${more}`);
   }
   const isShortened = Object.values(groups).some(({ count }) => count > NAMES_MAX);

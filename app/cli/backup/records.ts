@@ -16,24 +16,22 @@ import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-h
 import { carryHistories } from './password-history.ts';
 import type { PresentRecords } from './present-records.ts';
 import { IS_NEWER_PASSWORD, readUserFacts } from './user-facts.ts';
-import { planUser, STORAGE_SOURCES, type UserPlan } from './user-plan.ts';
+import { planUser, type Situation, STORAGE_SOURCES, type UserPlan } from './user-plan.ts';
 
 /** Encodes to 12 base64url characters, like the ids that clients generate. */
 const SYNC_ID_BYTES = 9;
 
-export interface RecordsRestore {
+export interface RecordsRestore extends Situation {
   /** The records database from the backup. */
   readonly file: string;
   readonly present: PresentRecords;
-  /** Whether the data folder lists the backup, and so is at least as new. */
-  readonly isFolderNewer: boolean;
   /**
    * Whether the restore keeps the data folder's accounts. Those accounts already reflect any change of the storage
    * node's URL since the backup.
    */
   readonly keepsAccounts: boolean;
-  /** The uids that have an account once the restore is complete. */
-  readonly assignedUids: readonly number[];
+  /** The uids that have an account once the restore is complete. Undefined for a copy, which loses no uid. */
+  readonly assignedUids: readonly number[] | undefined;
   /** Hundredths of a second since the epoch. */
   readonly now: number;
 }
@@ -46,20 +44,24 @@ export interface RecordsPlan {
 
 /** @throws RecordsRefused if a newer release wrote the backup */
 export function planRecords(restore: RecordsRestore): readonly UserPlan[] {
-  const { assignedUids, now } = restore;
-  using database = openRecords(restore.file);
-  const facts = readUserFacts(database, { ...attachPresent(database, restore), assignedUids, now });
-  return facts.map(planUser);
+  const { present, assignedUids, now } = restore;
+  using database = openWithPresent(restore);
+  const facts = readUserFacts(database, { hasPresent: present.uri !== undefined, assignedUids, now });
+  return facts.map((user) => planUser(user, restore));
 }
 
 export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPasswords }: RecordsPlan): void {
-  const { present, keepsAccounts, now } = restore;
-  using database = openRecords(restore.file);
-  const { hasPresent, isPresentNewer } = attachPresent(database, restore);
+  const { present, isFolderNewer, isCopy, now } = restore;
+  using database = openWithPresent(restore);
   const uidsWhere = (matches: (user: UserPlan) => boolean) => users.filter(matches).map(({ uid }) => uid);
+  const uidsFrom = (source: string) => uidsWhere(({ storage }) => STORAGE_SOURCES[storage] === source);
+  const restored = uidsFrom('backup');
+  const kept = uidsFrom('present');
   const lists = {
-    restored: uidsWhere(({ storage }) => STORAGE_SOURCES[storage] === 'backup'),
-    kept: uidsWhere(({ storage }) => STORAGE_SOURCES[storage] === 'present'),
+    restored,
+    kept,
+    // The users whose devices must upload again. Devices know a copy's sync ids, and a salvaged storage lacks most collections.
+    renewed: [...(isCopy ? [] : restored), ...(present.state === 'salvaged' ? kept : [])],
     withNewerPasswords: uidsWhere(({ passwords }) => keepsPasswords && passwords.records > 0),
   };
   inTransaction(database, () => {
@@ -69,37 +71,38 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
     }
     // Otherwise versions that were erased after the backup would return.
     database.exec(ERASE_ALL_HISTORIES);
-    database.exec(DROP_UNRESTORED);
-    if (isPresentNewer) {
-      if (keepsAccounts) database.exec(FOLLOW_PRESENT_ACCOUNTS);
-      database.exec(`${COPY_URLS_AND_TIMESTAMPS}; ${COPY_OWNERS}; ${ADD_MISSING_PASSWORDS}`);
-      database.prepare(COPY_NEWER_PASSWORDS).run(now);
-    }
-    // A salvaged storage lacks most collections, so its devices must upload again too. An intact one stays as it is.
-    if (isPresentNewer && present.state === 'salvaged') database.exec(COPY_KEPT);
+    database.exec(isCopy ? dropStorages('uid IN kept') : `${DROP_BATCHES}; ${dropStorages('uid NOT IN restored')}`);
+    if (present.uri !== undefined) copyFromPresent(database, restore);
     advanceTimestamps(database, now);
     renewMetaRecords(database);
-    if (isPresentNewer && present.state === 'intact') database.exec(COPY_KEPT);
     const uids = uidsWhere(({ history }) => history === 'kept');
-    if (hasPresent) carryHistories(database, { uids, isPresentNewer, now });
+    if (present.uri !== undefined) carryHistories(database, { uids, isFolderNewer, now });
   });
 }
 
-function attachPresent(database: DatabaseSync, { present, isFolderNewer }: RecordsRestore) {
-  const { uri } = present;
-  const hasPresent = uri !== undefined;
-  if (hasPresent) database.prepare('ATTACH ? AS present').run(uri);
-  return { hasPresent, isPresentNewer: hasPresent && isFolderNewer };
+function openWithPresent({ file, present, isCopy }: RecordsRestore): DatabaseSync {
+  const database = openRecords(file, { finishesCommits: !isCopy });
+  if (present.uri !== undefined) database.prepare('ATTACH ? AS present').run(present.uri);
+  return database;
 }
 
-/**
- * Discards unfinished batch uploads, and the backup's collections that are not restored. Those are only marked as
- * deleted, and the storage service removes their records later.
- */
-const DROP_UNRESTORED = `DELETE FROM main.batches; DELETE FROM main.batchRecords;
-  INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE uid NOT IN restored;
-  DELETE FROM main.collections WHERE uid NOT IN restored;
-  DELETE FROM main.leases WHERE uid NOT IN restored`;
+function copyFromPresent(database: DatabaseSync, { isFolderNewer, isCopy, keepsAccounts, now }: RecordsRestore): void {
+  if (isFolderNewer || isCopy) database.exec(COPY_OWNERS);
+  database.exec(COPY_KEPT);
+  if (!isFolderNewer) return;
+  if (keepsAccounts) database.exec(FOLLOW_PRESENT_ACCOUNTS);
+  database.exec(`${COPY_URLS_AND_TIMESTAMPS}; ${ADD_MISSING_PASSWORDS}`);
+  database.prepare(COPY_NEWER_PASSWORDS).run(now);
+}
+
+/** Discards unfinished batch uploads. */
+const DROP_BATCHES = 'DELETE FROM main.batches; DELETE FROM main.batchRecords';
+/** The collections are only marked as deleted, and the storage service removes their records later. */
+const dropStorages = (condition: string) => `
+  DELETE FROM main.batchRecords WHERE batch IN (SELECT id FROM main.batches WHERE ${condition});
+  INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${condition};
+  DELETE FROM main.batches WHERE ${condition}; DELETE FROM main.collections WHERE ${condition};
+  DELETE FROM main.leases WHERE ${condition}`;
 const keepLatest = (table: string, time: string) =>
   `INSERT INTO main.${table} (uid, ${time}) SELECT uid, ${time} FROM present.${table} WHERE true
    ON CONFLICT (uid) DO UPDATE SET ${time} = max(${time}, excluded.${time})`;
@@ -140,23 +143,25 @@ const COPY_NEWER_PASSWORDS = `INSERT INTO main.records (collection, id, modified
  * outside `meta` and `crypto` keep their timestamps, because devices use them to resolve conflicts.
  */
 function advanceTimestamps(database: DatabaseSync, now: number): void {
-  const isRestoredUser = 'uid IN (SELECT uid FROM main.collections)';
-  database.prepare(`UPDATE main.users SET modified = max(?, modified + 1) WHERE ${isRestoredUser}`).run(now);
-  database.exec(`UPDATE main.collections SET modified = (SELECT modified FROM main.users WHERE users.uid = collections.uid);
+  database.prepare('UPDATE main.users SET modified = max(?, modified + 1) WHERE uid IN renewed').run(now);
+  database.exec(`UPDATE main.collections SET modified = (SELECT modified FROM main.users WHERE users.uid = collections.uid)
+    WHERE uid IN renewed;
     UPDATE main.records SET modified = (SELECT modified FROM main.collections WHERE number = collection)
-    WHERE collection IN (SELECT number FROM main.collections WHERE name IN ('meta', 'crypto'))`);
+    WHERE collection IN (SELECT number FROM main.collections WHERE name IN ('meta', 'crypto') AND uid IN renewed)`);
 }
 
 const globalSchema = z.looseObject({ syncID: z.string().min(1) });
 const syncIdsSchema = z.looseObject({ globalSyncID: z.string() });
 
-/** Replaces each user's sync id. */
+/** Replaces the sync id of each renewed user. */
 function renewMetaRecords(database: DatabaseSync): void {
   const selectPayload = database.prepare('SELECT payload FROM main.records WHERE collection = ? AND id = ?');
   const updatePayload = database.prepare('UPDATE main.records SET payload = ? WHERE collection = ? AND id = ?');
   const read = <Value>(collection: number, id: string, schema: z.ZodType<Value>) =>
     schema.safeParse(tryParseJson(String(selectPayload.get(collection, id)?.['payload']))).data;
-  for (const { number } of database.prepare("SELECT number FROM main.collections WHERE name = 'meta'").all()) {
+  for (const { number } of database
+    .prepare("SELECT number FROM main.collections WHERE name = 'meta' AND uid IN renewed")
+    .all()) {
     const collection = Number(number);
     const metaGlobal = read(collection, 'global', globalSchema);
     if (metaGlobal === undefined) continue;

@@ -1,7 +1,7 @@
 /**
  * Implements `picl-idp restore` for a single database: a rescued copy, or one that an earlier restore has replaced.
- * Unlike a backup, such a file keeps its sessions and sync ids, because clients have seen nothing newer. Only an outdated
- * password history is replaced with the present one.
+ * Unlike a backup, such a file keeps its sessions and sync ids, because clients have seen nothing newer. If the server has
+ * run since it was saved, user-plan.ts decides what stays of the present Sync database.
  */
 
 import { constants, copyFileSync, existsSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -39,15 +39,11 @@ import { withLockedFolder } from './folder-lock.ts';
 import { copyDatabase, type DatabaseSummary, hasLog, inspectDatabase, isOtherServersRecords } from './inspecting.ts';
 import { checkSpaceForMounted } from './installing.ts';
 import { readFolderKeyring } from './keyrings.ts';
-import {
-  type CarriedHistories,
-  carryHistoriesIntoCopy,
-  erasePasswordHistory,
-  readOffSwitches,
-} from './password-history.ts';
-import { withPresentRecords } from './present-records.ts';
+import { erasePasswordHistory, hasPasswordHistory, readOffSwitches } from './password-history.ts';
+import { formatCopyPlan, type PlanSummary, summarizePlan } from './plan-report.ts';
+import { type PresentRecords, withPresentRecords } from './present-records.ts';
+import { applyRecordsPlan, planRecords } from './records.ts';
 import { describeReplaced, formatDryRun } from './restore-report.ts';
-import { countOf } from './saved-passwords.ts';
 import { KEYRING } from './secret-files.ts';
 
 const REPLACED_FOLDER_PATTERN = /before-restore-\d+$/;
@@ -75,6 +71,7 @@ interface Outcome {
   readonly setAside: string | null;
   /** The folder that holds the replaced files. */
   readonly replaced: string | null;
+  readonly plan?: PlanSummary | undefined;
   readonly warning?: string | undefined;
 }
 
@@ -105,7 +102,9 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
         throw new Error('nothing was changed');
       return true;
     };
-    const outcome = options.setAside ? await setCopyAside(choice, confirm) : await install(choice, staging, confirm);
+    const outcome = options.setAside
+      ? await setCopyAside(choice, confirm)
+      : await install(choice, { staging, dryRun }, confirm);
     return { ...choice, ...outcome };
   };
   const result = await withLockedFolder({ folder, dryRun }, () =>
@@ -113,9 +112,11 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
   ).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
   const refusal = dryRun ? undefined : adviseOnCopies(folder).refusal;
   const warnings = [result.warning, refusal].filter((warning) => warning !== undefined);
-  const { name, copy, present, setAside, replaced } = result;
+  const { name, copy, present, setAside, replaced, plan = null } = result;
   if (options.json)
-    output.log(JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings, dryRun }));
+    output.log(
+      JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings, plan, dryRun }),
+    );
   else for (const line of dryRun ? formatDryRun([]) : [...formatOutcome(result), ...warnings]) output.log(line);
 }
 
@@ -181,25 +182,33 @@ async function keepUntouchedCopy(folder: string, name: string): Promise<string |
   }
 }
 
-async function install(choice: Choice, staging: string, confirm: Confirm): Promise<Outcome> {
+interface StagingOptions {
+  readonly staging: string;
+  readonly dryRun: boolean;
+}
+
+async function install(choice: Choice, options: StagingOptions, confirm: Confirm): Promise<Outcome> {
+  const { staging } = options;
   const { folder, name, copy, reported } = choice;
   const staged = realPathOf(join(staging, name));
   const refusal = (reason: string) => new Error(`${copy.file} cannot be restored: ${reason}`);
   if (copy.problem !== null)
     throw refusal(`${copy.problem}. Restore a backup instead, or keep the present database with --set-aside`);
-  // No server has accepted a write since a pending copy was saved, so its history has every erasure.
-  const isHistoryOutdated = name === RECORDS_FILE && reported?.state !== 'pending';
+  // No server has accepted a write since a pending copy was saved, so it has every erasure and deletion.
+  const isOutdated = name === RECORDS_FILE && reported?.state !== 'pending';
   // This may need a temporary copy, so it comes before the staged one takes up space.
-  const offSwitches = isHistoryOutdated ? await readOffSwitches(join(folder, name), staged) : [];
+  const offSwitches = isOutdated ? await readOffSwitches(join(folder, name), staged) : [];
   await checkFreeSpace(dirname(staged), statSync(copy.file).size);
   await copyDatabase(copy.file, staged);
   const obstacle =
     name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : findRecordsObstacle(folder, staged);
   if (obstacle !== undefined) throw refusal(obstacle);
-  const hadHistory = isHistoryOutdated && erasePasswordHistory(staged, offSwitches);
-  const carried = isHistoryOutdated ? await carryPresentHistories(folder, staging) : undefined;
-  const consequence = describeHistory(carried, hadHistory);
-  if (!(await confirm('Move the present database aside, and install the copy?', consequence))) return UNCHANGED;
+  const hadHistory = isOutdated && hasPasswordHistory(staged);
+  const plan = isOutdated ? await mergeWithPresent(folder, options) : undefined;
+  if (plan !== undefined && plan.present !== 'intact') erasePasswordHistory(staged, offSwitches);
+  const isHistoryGone = hadHistory && !hasPasswordHistory(staged);
+  if (!(await confirm('Move the present database aside, and install the copy?', plan && formatCopyPlan(plan))))
+    return { ...UNCHANGED, plan };
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
@@ -208,28 +217,27 @@ async function install(choice: Choice, staging: string, confirm: Confirm): Promi
     flushToDiskSync(dirname(reported.path));
   }
   const warning = 'Its password history was erased, because it could bring back versions that users have erased since.';
-  return { setAside: null, replaced, warning: hadHistory && carried === undefined ? warning : undefined };
+  return { setAside: null, replaced, plan, warning: isHistoryGone ? warning : undefined };
 }
 
-/** @returns undefined if the present database has no history that can be read */
-async function carryPresentHistories(folder: string, staging: string): Promise<CarriedHistories | undefined> {
-  const staged = realPathOf(join(staging, RECORDS_FILE));
+/** Plans the restore of a Sync database, and carries the plan out on the staged copy. */
+async function mergeWithPresent(folder: string, { staging, dryRun }: StagingOptions): Promise<PlanSummary> {
+  const file = realPathOf(join(staging, RECORDS_FILE));
+  const situation = { isFolderNewer: false, isCopy: true, keepsAccounts: true, assignedUids: undefined };
   let isOpened = false;
-  return withPresentRecords({ folder, staging }, (present) => {
+  const merge = (present: PresentRecords) => {
     isOpened = true;
-    return present.state === 'intact' ? carryHistoriesIntoCopy(staged, present.uri, toSyncTime(Date.now())) : undefined;
-  }).catch((error: unknown) => {
+    const restore = { ...situation, file, present, now: toSyncTime(Date.now()) };
+    const users = planRecords(restore);
+    applyRecordsPlan(restore, { users, keepsPasswords: false });
+    const summary = { present: present.state, isFolderNewer: false, passwords: 'discard' } as const;
+    return summarizePlan(users, { ...summary, accountFolders: [folder], namesAll: dryRun });
+  };
+  return withPresentRecords({ folder, staging }, merge).catch((error: unknown) => {
     // A database that cannot be read or copied must not prevent its replacement.
     if (isOpened) throw error;
-    return undefined;
+    return merge({ state: 'damaged' });
   });
-}
-
-function describeHistory(carried: CarriedHistories | undefined, hadHistory: boolean): string | undefined {
-  if (carried === undefined)
-    return hadHistory ? "The copy's password history is erased, and no present one can take its place." : undefined;
-  const lost = carried.lost === 0 ? '' : ` That of ${countOf(carried.lost, 'user')} is LOST.`;
-  return `The present password history of ${countOf(carried.kept, 'user')} stays, in place of the copy's.${lost}`;
 }
 
 /** @returns why the server could not use these accounts in this folder */
@@ -265,9 +273,7 @@ function formatOutcome({ name, copy, present, setAside, replaced }: Choice & Out
     const undo = copy.problem === null ? ', which `picl-idp restore` still accepts' : '';
     return [`${present.file} was left as it is. The copy is now ${setAside}${undo}.`];
   }
-  const lines = [
-    `${present.file} is now the copy, with its accounts or Sync records unchanged: no session was revoked.`,
-  ];
+  const lines = [`${present.file} is now the copy. No session was revoked.`];
   if (replaced === null) return lines;
   lines.push(describeReplaced(replaced));
   if ((present.lastWriteAt ?? '') > (copy.lastWriteAt ?? ''))

@@ -2,43 +2,65 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import { isUnfinished, parseMetaGlobal } from '../../services/syncstorage/lease/meta-global.ts';
-import { listPresentHistories } from './password-history.ts';
-import { NO_DATA, type UserData, type UserFacts } from './user-plan.ts';
+import { type HistoryFacts, NO_DATA, type UserData, type UserFacts } from './user-plan.ts';
 
 type Schema = 'main' | 'present';
 
 interface FactsOptions {
-  /** The uids that have an account once the restore is complete. */
-  readonly assignedUids: readonly number[];
+  /** The uids that have an account once the restore is complete. Undefined stands for all. */
+  readonly assignedUids: readonly number[] | undefined;
   /** Whether `present` is attached. */
   readonly hasPresent: boolean;
-  /** Whether it is also known to be at least as new as the backup. Otherwise only its password history is used. */
-  readonly isPresentNewer: boolean;
   /** Hundredths of a second since the epoch. */
   readonly now: number;
 }
 
 /** @returns the users of both databases, ordered by uid */
 export function readUserFacts(database: DatabaseSync, options: FactsOptions): readonly UserFacts[] {
-  const { hasPresent, isPresentNewer, now } = options;
-  const assignedUids = new Set(options.assignedUids);
+  const { hasPresent, now } = options;
+  const assignedUids = options.assignedUids && new Set(options.assignedUids);
   const backup = readUserData(database, 'main');
-  const present = isPresentNewer ? readUserData(database, 'present') : undefined;
-  const passwordRows = isPresentNewer ? database.prepare(COMPARE_PASSWORDS).all(now) : [];
+  const present = hasPresent ? readUserData(database, 'present') : undefined;
+  const passwordRows = hasPresent ? database.prepare(COMPARE_PASSWORDS).all(now) : [];
   const passwords = new Map(passwordRows.map((row) => [Number(row['uid']), row]));
-  const histories = hasPresent ? listPresentHistories(database, isPresentNewer) : undefined;
+  const histories = hasPresent ? readHistories(database) : undefined;
+  const backupOwners = readOwners(database, 'main');
+  const presentOwners = hasPresent ? readOwners(database, 'present') : undefined;
   const uids = new Set([...backup.keys(), ...(present?.keys() ?? []), ...(histories?.keys() ?? [])]);
   return [...uids]
     .sort((one, other) => one - other)
     .map((uid) => ({
       uid,
-      isAssigned: assignedUids.has(uid),
+      isAssigned: assignedUids?.has(uid) ?? true,
       backup: backup.get(uid) ?? NO_DATA,
       present: present?.get(uid) ?? NO_DATA,
       newerPasswords: Number(passwords.get(uid)?.['newerPasswords'] ?? 0),
       hasSameKeys: passwords.get(uid)?.['hasSameKeys'] === 1,
-      history: histories?.get(uid) ?? 'none',
+      owners: { backup: backupOwners.get(uid), present: presentOwners?.get(uid) },
+      history: histories?.get(uid),
     }));
+}
+
+function readOwners(database: DatabaseSync, schema: Schema): ReadonlyMap<number, string> {
+  const rows = database.prepare(`SELECT uid, owner FROM ${schema}.owners`).all();
+  return new Map(rows.map(({ uid, owner }) => [Number(uid), String(owner)]));
+}
+
+function readHistories(database: DatabaseSync): ReadonlyMap<number, HistoryFacts> {
+  const select = database.prepare(`SELECT uid, mustErase,
+      coalesce(presentAccount.isEnabled, mainAccount.isEnabled, 1) AS isEnabled,
+      ifnull(mainAccount.erasedAt, 0) > ifnull(presentAccount.erasedAt, 0) AS isErasedInBackup
+    FROM present.passwordHistories LEFT JOIN present.owners USING (uid) LEFT JOIN present.passwordHistoryGaps USING (uid)
+    LEFT JOIN present.passwordHistoryAccounts AS presentAccount USING (owner)
+    LEFT JOIN main.passwordHistoryAccounts AS mainAccount USING (owner) WHERE uid IS NOT NULL`);
+  const histories = new Map<number, HistoryFacts>();
+  for (const { uid, mustErase, isEnabled, isErasedInBackup } of select.iterate())
+    histories.set(Number(uid), {
+      isEnabled: isEnabled === 1,
+      awaitsErasure: mustErase === 1,
+      isErasedInBackup: isErasedInBackup === 1,
+    });
+  return histories;
 }
 
 /** Selects a record of the user `source.uid`. */

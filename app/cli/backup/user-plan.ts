@@ -26,19 +26,36 @@ export const NO_DATA: UserData = {
   declinesPasswords: false,
 };
 
+export interface HistoryFacts {
+  /** The owner's present switch, or else the backup's. */
+  readonly isEnabled: boolean;
+  /** Whether an older release has done something that erases it at the next start. */
+  readonly awaitsErasure: boolean;
+  /** Whether the backup knows of a later erasure than the present database. */
+  readonly isErasedInBackup: boolean;
+}
+
 export interface UserFacts {
   readonly uid: number;
   /** Whether the uid has an account once the restore is complete. */
   readonly isAssigned: boolean;
   readonly backup: UserData;
-  /** {@link NO_DATA} unless the present database is known to be newer than the backup. */
   readonly present: UserData;
   /** The number of present password records that the backup lacks, or has with an earlier timestamp. */
   readonly newerPasswords: number;
   /** Whether both databases have the same `crypto/keys`. */
   readonly hasSameKeys: boolean;
-  /** The present password history. It is `outdated` if the backup shows that it was erased, or has another owner. */
-  readonly history: 'none' | 'valid' | 'outdated';
+  /** The uid's owner in each database, if it records one. */
+  readonly owners: Readonly<Record<'backup' | 'present', string | undefined>>;
+  /** The present password history, if there is one. */
+  readonly history: HistoryFacts | undefined;
+}
+
+export interface Situation {
+  /** Whether the data folder lists the backup, and so is at least as new. */
+  readonly isFolderNewer: boolean;
+  /** Whether the "backup" is a copy of the Sync database alone, which is installed under the present accounts. */
+  readonly isCopy?: boolean;
 }
 
 /** Each reason, and where the user's storage then comes from. */
@@ -74,30 +91,39 @@ export interface UserPlan {
 
 const NO_CHANGES: PasswordChanges = { records: 0, hasOtherKeys: false };
 
-export function planUser(facts: UserFacts): UserPlan {
-  const storage = chooseStorage(facts);
-  const passwords = storage === 'restored' ? findPasswordChanges(facts) : NO_CHANGES;
-  const keepsHistory = facts.history === 'valid' && facts.isAssigned;
-  const history = keepsHistory ? 'kept' : 'lost';
-  const resumesPasswordSync =
-    storage === 'restored' && facts.present.declinesPasswords && !facts.backup.declinesPasswords;
+export function planUser(facts: UserFacts, situation: Situation): UserPlan {
+  const { uid, backup, present } = facts;
+  const storage = chooseStorage(facts, situation);
+  const isCompared = storage === 'restored' && situation.isFolderNewer;
   return {
-    uid: facts.uid,
+    uid,
     storage,
-    passwords,
-    resumesPasswordSync,
-    history: facts.history === 'none' ? 'none' : history,
+    passwords: isCompared ? findPasswordChanges(facts) : NO_CHANGES,
+    resumesPasswordSync: isCompared && present.declinesPasswords && !backup.declinesPasswords,
+    history: chooseHistory(facts, situation),
   };
 }
 
-function chooseStorage({ isAssigned, backup, present }: UserFacts): StorageReason {
-  if (!backup.hasData && !present.hasData) return 'empty';
+function chooseStorage({ isAssigned, backup, present }: UserFacts, { isFolderNewer }: Situation): StorageReason {
+  if (!backup.hasData && !(isFolderNewer && present.hasData)) return 'empty';
   if (!isAssigned) return 'unassigned';
   if (!backup.hasData) return 'joinedLater';
+  if (!isFolderNewer) return 'restored';
   if (present.deletedAt > backup.modified) return 'deletedData';
   if (present.isEmptySinceUpgrade && present.modified > backup.modified) return 'emptyAtUpgrade';
   if (present.hasData && !backup.isFirstSyncFinished) return 'unfinishedInBackup';
   return 'restored';
+}
+
+function chooseHistory(
+  { history, owners, isAssigned }: UserFacts,
+  { isFolderNewer, isCopy }: Situation,
+): UserPlan['history'] {
+  if (history === undefined) return 'none';
+  const restoredOwner = owners.backup ?? (isFolderNewer || isCopy ? owners.present : undefined);
+  const staysWithOwner = isAssigned && restoredOwner !== undefined && restoredOwner === owners.present;
+  const isErased = !history.isEnabled || history.awaitsErasure || (!isFolderNewer && history.isErasedInBackup);
+  return staysWithOwner && !isErased ? 'kept' : 'lost';
 }
 
 function findPasswordChanges({ newerPasswords, hasSameKeys }: UserFacts): PasswordChanges {

@@ -49,6 +49,6 @@ test('a damaged database has no switches', async () => {
 test('a copy from before the history gets the switches too', async () => {
   const copy = join(folder, 'copy');
   new DatabaseSync(copy).close();
-  expect(erasePasswordHistory(copy, ['ana'])).toBe(false);
+  erasePasswordHistory(copy, ['ana']);
   expect(await readOffSwitches(copy, join(folder, 'scratch'))).toEqual(['ana']);
 });

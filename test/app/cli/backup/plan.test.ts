@@ -203,7 +203,7 @@ describe('over a damaged Sync database', () => {
     const before = readFolder();
     await expect(restore('--keep-passwords')).rejects.toThrow('pass --no-keep-passwords');
     expect(readFolder()).toEqual(before);
-    expect((await restore('--no-keep-passwords')).stdout).toContain('is damaged. All of it is LOST');
+    expect((await restore('--no-keep-passwords')).stdout).toContain('damaged. All of it is LOST');
     expect(read(PASSWORDS, 'bank')).toBe('old');
   });
 });

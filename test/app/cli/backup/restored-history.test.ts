@@ -89,7 +89,10 @@ test('the history survives putting the replaced database back', async () => {
   await backUp();
   const { replaced } = await restore();
   await serve((ana) => ana.save('a', 'after the restore', 'current'));
-  expect((await restore(join(replaced, 'records.sqlite'))).warnings).toEqual([]);
+  expect(await restore(join(replaced, 'records.sqlite'))).toMatchObject({
+    warnings: [],
+    plan: { groups: { historyKept: { users: ['ana', 'ben'] } } },
+  });
   expect(await listVersions()).toEqual([['after the restore'], ['first of Ben']]);
 });
 

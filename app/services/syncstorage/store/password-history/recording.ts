@@ -11,7 +11,7 @@ import { type ExpiryClock, type HostClocks, startExpiryClock } from './expiry-cl
 import { ERASE_ALL_HISTORIES, ROLLBACK_TRIGGERS } from './schema.ts';
 
 /** Firefox's record has about 400 bytes. The limit bounds the response that carries all of a user's earlier keys. */
-const KEYS_BYTES_MAX = 8192;
+export const KEYS_BYTES_MAX = 8192;
 
 /** Whether the collection's records can become versions. */
 export function isHistoryCollection(collection: string): boolean {
@@ -68,9 +68,12 @@ const CLOSE_GAPS = `
     OR history IN (SELECT number FROM passwordHistories WHERE uid IS NULL);
   DELETE FROM passwordHistoryGaps`;
 
+export const INSERT_VERSION =
+  'INSERT INTO passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)';
+
 /** @param source a table or view that has the columns of `passwordHistoryWipes` */
 const insertVersion = (source: string) =>
-  `INSERT INTO passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)
+  `${INSERT_VERSION}
    SELECT history, name = 'crypto', old.id, old.modified, replacedAt, savedAt,
      octet_length(old.payload) + ${RECORD_OVERHEAD_BYTES}, old.payload
    FROM ${source} WHERE number = old.collection AND old.payload <> ''
