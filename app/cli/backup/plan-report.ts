@@ -83,7 +83,7 @@ const PRESENT_TEXTS: Readonly<Record<PresentRecords['state'], string | undefined
   intact: undefined,
   missing: `The folder has no ${RECORDS_FILE}. No password history is restored.`,
   salvaged: `The present ${RECORDS_FILE} is damaged. Only its saved passwords can stay; its other data and any password history are LOST.`,
-  damaged: `The present ${RECORDS_FILE} is unreadable or damaged. All of it is LOST, including newer saved passwords and any password history.`,
+  damaged: `The present ${RECORDS_FILE} is unreadable or damaged. All of it is LOST, including newer saved passwords and any password history. Data that users have deleted since comes back.`,
   'too-new': `A newer release has changed the present ${RECORDS_FILE}. All of it is LOST, including any password history.`,
   'other-server': `The present ${RECORDS_FILE} is another server's. All of it is LOST, including any password history.`,
 };

@@ -88,7 +88,7 @@ function openWithPresent({ file, present, isCopy }: RecordsRestore): DatabaseSyn
 
 function copyFromPresent(database: DatabaseSync, { isFolderNewer, isCopy, keepsAccounts, now }: RecordsRestore): void {
   if (isFolderNewer || isCopy) database.exec(COPY_OWNERS);
-  database.exec(COPY_KEPT);
+  database.exec(`${COPY_DELETIONS}; ${COPY_KEPT}`);
   if (!isFolderNewer) return;
   if (keepsAccounts) database.exec(FOLLOW_PRESENT_ACCOUNTS);
   database.exec(`${COPY_URLS_AND_TIMESTAMPS}; ${ADD_MISSING_PASSWORDS}`);
@@ -103,8 +103,8 @@ const dropStorages = (condition: string) => `
   INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${condition};
   DELETE FROM main.batches WHERE ${condition}; DELETE FROM main.collections WHERE ${condition};
   DELETE FROM main.leases WHERE ${condition}`;
-const keepLatest = (table: string, time: string) =>
-  `INSERT INTO main.${table} (uid, ${time}) SELECT uid, ${time} FROM present.${table} WHERE true
+const keepLatest = (table: string, time: string, condition = 'true') =>
+  `INSERT INTO main.${table} (uid, ${time}) SELECT uid, ${time} FROM present.${table} WHERE ${condition}
    ON CONFLICT (uid) DO UPDATE SET ${time} = max(${time}, excluded.${time})`;
 /**
  * Drops the backup's list of this node's URLs: a former URL may now belong to another node, and the next start would
@@ -112,15 +112,20 @@ const keepLatest = (table: string, time: string) =>
  */
 const FOLLOW_PRESENT_ACCOUNTS = `DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM present.addresses);
   ${keepLatest('revokedUsers', 'revokedAt')}; ${keepLatest('revokedTokens', 'revokedBefore')}`;
-/** No timestamp is reused even if the clock is behind, and the next restore still finds each deletion. */
+/** No timestamp is reused even if the clock is behind. */
 const COPY_URLS_AND_TIMESTAMPS = `
   INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM present.addresses ORDER BY present.addresses.rowid;
-  ${keepLatest('users', 'modified')}; ${keepLatest('dataDeletions', 'deletedAt')};
-  ${keepLatest('dataDeletions', 'emptiedAt')}`;
+  ${keepLatest('users', 'modified')}`;
+const HAS_NO_OTHER_OWNER = `uid NOT IN (
+  SELECT uid FROM main.owners AS restored JOIN present.owners AS later USING (uid) WHERE restored.owner <> later.owner)`;
+/** The next restore must still find each deletion. */
+const COPY_DELETIONS = `${keepLatest('dataDeletions', 'deletedAt', HAS_NO_OTHER_OWNER)};
+  ${keepLatest('dataDeletions', 'emptiedAt', HAS_NO_OTHER_OWNER)}`;
 /** A uid's owner comes from the same database as its data. Other owners are kept, so that their uids stay taken. */
 const COPY_OWNERS = `DELETE FROM main.owners WHERE uid IN kept;
   INSERT OR IGNORE INTO main.owners SELECT uid, owner FROM present.owners`;
-const COPY_KEPT = `INSERT INTO main.collections (uid, name, modified)
+const COPY_KEPT = `${keepLatest('users', 'modified', 'uid IN kept')};
+  INSERT INTO main.collections (uid, name, modified)
     SELECT uid, name, modified FROM present.collections WHERE uid IN kept;
   INSERT INTO main.records (collection, id, modified, sortindex, expires, payload)
     SELECT target.number, id, record.modified, sortindex, expires, payload

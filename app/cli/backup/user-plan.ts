@@ -104,12 +104,17 @@ export function planUser(facts: UserFacts, situation: Situation): UserPlan {
   };
 }
 
-function chooseStorage({ isAssigned, backup, present }: UserFacts, { isFolderNewer }: Situation): StorageReason {
+function chooseStorage(
+  { isAssigned, backup, present, owners }: UserFacts,
+  { isFolderNewer }: Situation,
+): StorageReason {
   if (!backup.hasData && !(isFolderNewer && present.hasData)) return 'empty';
   if (!isAssigned) return 'unassigned';
   if (!backup.hasData) return 'joinedLater';
+  // A deletion's timestamp shows that this storage is the newer one, even if the folder as a whole may not be.
+  const hasOtherOwner = owners.backup !== undefined && owners.present !== undefined && owners.backup !== owners.present;
+  if (present.deletedAt > backup.modified && !hasOtherOwner) return 'deletedData';
   if (!isFolderNewer) return 'restored';
-  if (present.deletedAt > backup.modified) return 'deletedData';
   if (present.isEmptySinceUpgrade && present.modified > backup.modified) return 'emptyAtUpgrade';
   if (present.hasData && !backup.isFirstSyncFinished) return 'unfinishedInBackup';
   return 'restored';
