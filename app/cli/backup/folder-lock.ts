@@ -7,6 +7,8 @@ import { ACCOUNTS_FILE, DATABASES, isLink, LOCKS, realPathOf, refuseBrokenLink }
 import { findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
 import { completeRestore, discardStaging, isRestoreInterrupted } from '../../box/data-folder/replacing.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
+import { checkpointDatabase } from './databases.ts';
+import { hasLog } from './inspecting.ts';
 
 interface LockOptions {
   readonly folder: string;
@@ -35,11 +37,17 @@ export async function withLockedFolder<Value>(
     discardStaging(folder);
     return await step([]);
   } finally {
+    if (dryRun) await removeEmptyLog(join(folder, ACCOUNTS_FILE));
     const isTemporary = dryRun === true && newFolders.length > 0;
     if (isTemporary) for (const name of LOCKS) rmSync(join(folder, `${name}.writer`), { force: true });
     unlock();
     if (isTemporary) for (const path of newFolders) rmdirSync(path);
   }
+}
+
+/** A read-only connection leaves an empty write-ahead log and its index behind. Both are harmless if they must stay. */
+async function removeEmptyLog(file: string): Promise<void> {
+  if (!hasLog(file)) await checkpointDatabase(file).catch(() => undefined);
 }
 
 /** @returns the folder and its parents, as far as they are missing */

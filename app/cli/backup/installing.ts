@@ -14,6 +14,7 @@ import type { Output } from '../options.ts';
 import { isUsableStore } from './accounts.ts';
 import { checkDatabases } from './database-checks.ts';
 import { checkpointDatabase } from './databases.ts';
+import { hasLog } from './inspecting.ts';
 import { formatPlan, type PlanSummary, summarizePlan } from './plan-report.ts';
 import { type PresentRecords, withPresentRecords } from './present-records.ts';
 import { applyRecordsPlan, planRecords } from './records.ts';
@@ -69,7 +70,9 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
 
   // 1. Compare the data folder with the backup. A folder that lists the backup's id is at least as new as the backup.
   // A folder that was replaced with an older copy does not list it.
-  if (!dryRun) for (const name of DATABASES) await checkpointDatabase(join(folder, name));
+  // A dry run leaves a write-ahead log unmerged. Without one, this only checks that no other process has the file open.
+  for (const file of DATABASES.map((name) => join(folder, name)))
+    if (!dryRun || !hasLog(file)) await checkpointDatabase(file);
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
 

@@ -38,11 +38,11 @@ function change(sql: string, name = 'records.sqlite'): void {
   database.exec(sql);
 }
 
-/** Reading the accounts can leave SQLite's index and an empty log behind, as any reader does. */
+/** Lock files are left out: a dry run creates missing ones, because removing a lock file is not safe. */
 function readFolder(): Record<string, string> {
   const files = readdirSync(box.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   const contents = files.map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name), 'base64')] as const);
-  return Object.fromEntries(contents.filter(([name, content]) => content !== '' && name !== 'accounts.sqlite-shm'));
+  return Object.fromEntries(contents.filter(([name]) => !name.endsWith('.writer')));
 }
 
 /** Leaves the change only in the write-ahead log, as a crash does. */
@@ -76,6 +76,8 @@ describe('--dry-run', () => {
   ])('prints the plan of the real run, and changes no file if the database %s', async (_state, prepare) => {
     await backUp();
     prepare();
+    // This removes the empty log that the backup has left.
+    box.rows('SELECT 1 FROM users');
     const before = readFolder();
     const { stdout } = await restore('--dry-run', '--keep-passwords');
     const plan = `Plan:
@@ -202,6 +204,8 @@ describe('over a damaged Sync database', () => {
     damage();
     const before = readFolder();
     await expect(restore('--keep-passwords')).rejects.toThrow('pass --no-keep-passwords');
+    // This removes the empty log that reading the accounts has left.
+    box.rows('SELECT 1 FROM users');
     expect(readFolder()).toEqual(before);
     expect((await restore('--no-keep-passwords')).stdout).toContain('damaged. All of it is LOST');
     expect(read(PASSWORDS, 'bank')).toBe('old');
