@@ -103,6 +103,7 @@ function printConsequences(
       ? 'Saved passwords that are newer than the backup are kept if possible, so deleted ones stay deleted.'
       : 'Saved passwords that were changed after the backup can revert on every device, unless you pass --keep-passwords.',
   );
+  output.error('The plan for each user is printed only after the restore, and --dry-run does not contact the box.');
 }
 
 function printDryRunResult(backup: BoxBackup, { json }: BoxRestoreOptions, output: Output): void {

@@ -155,7 +155,9 @@ test('a restore keeps intact accounts, so a later revocation stands', async () =
 
 test('--keep-passwords reaches the box, and without it the operator is warned beforehand', async () => {
   const backup = await newestBackup(environment.account);
-  expect((await restore({ backup, dryRun: true })).stderr).toContain('unless you pass --keep-passwords');
+  expect((await restore({ backup, dryRun: true })).stderr).toMatch(
+    /unless you pass --keep-passwords.*\n.*--dry-run does not contact the box/,
+  );
   rmSync(join(dataFolder, 'records.sqlite'));
   expect((await restore({ backup, keepPasswords: true })).stdout).toContain('--keep-passwords had no effect');
 }, 120_000);
