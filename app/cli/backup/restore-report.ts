@@ -1,9 +1,10 @@
 /** What `picl-idp restore` prints. */
 
 import type { BackupManifest } from '../../box/archive/manifest.ts';
+import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/password-advice.ts';
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import type { PlanSummary } from './plan-report.ts';
-import { describePasswords, type SavedPasswords } from './saved-passwords.ts';
+import type { SavedPasswords } from './saved-passwords.ts';
 import type { PreparedRestore } from './staging.ts';
 
 type Server = Pick<BackupManifest, 'serverId' | 'serverUrl'>;
@@ -44,7 +45,7 @@ export function formatReport({
   hasLocalAccounts,
   ...prepared
 }: RestoreResult): readonly string[] {
-  const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData, savedPasswords } = prepared;
+  const { accounts, warnings, lostSecrets, oldNodeSecrets, plan } = prepared;
   if (prepared.dryRun) return formatDryRun(warnings);
   const keptNote = hasLocalAccounts ? 'accounts, account passwords and sessions' : 'users';
   const restoredNote = hasLocalAccounts
@@ -54,11 +55,6 @@ export function formatReport({
     accounts === 'kept'
       ? `${folder} has the Sync data of ${madeAt}. Its newer ${keptNote} were kept.`
       : `${folder} has all data of ${madeAt}. ${restoredNote}`,
-    ...(usersWithDeletedData === 0
-      ? []
-      : [
-          `Users whose Sync data was not restored because they deleted it after the backup: ${usersWithDeletedData}. Restore into a new folder to recover it.`,
-        ]),
     ...(lostSecrets.length === 0 ? [] : [`Missing secrets were restored: ${lostSecrets.join(', ')}.`]),
     ...(oldNodeSecrets.length === 0
       ? []
@@ -67,7 +63,7 @@ export function formatReport({
           ...oldNodeSecrets.map((node) => `  npx picl-idp secrets rotate ${node}`),
         ]),
     ...warnings,
-    ...describePasswords(savedPasswords),
+    ...(plan === null ? [] : [PASSWORD_ADVICE_FOR_OPERATORS]),
     ...replaced.map(describeReplaced),
   ];
 }

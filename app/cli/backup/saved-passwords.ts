@@ -2,7 +2,6 @@
 
 import { BACKUPS_FILE } from '../../box/archive/manifest.ts';
 import { RECORDS_FILE } from '../../box/data-folder/layout.ts';
-import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/password-advice.ts';
 import { askWithDefaultYes } from '../ask.ts';
 import type { UserPlan } from './user-plan.ts';
 
@@ -94,28 +93,6 @@ export async function askToKeep(newer: NewerPasswords): Promise<PasswordChoice> 
   const reply = await askWithDefaultYes(question.join('\n'));
   if (reply === 'canceled') throw new Error('nothing was restored, because the question got neither yes nor no');
   return reply === 'yes' ? 'keep' : 'discard';
-}
-
-/** Returns the lines of the report. */
-export function describePasswords(savedPasswords: SavedPasswords): readonly string[] {
-  const newer = `${describeNewer(savedPasswords)} from after the backup`;
-  switch (savedPasswords.outcome) {
-    case 'no-sync-data':
-    case 'undecided':
-      return [];
-    case 'kept':
-      return [
-        `Kept ${newer}, so deleted ones stay deleted. Changes that a device has not uploaded yet are still at risk.`,
-        PASSWORD_ADVICE_FOR_OPERATORS,
-      ];
-    case 'discarded':
-      return [`Discarded ${newer}, so deleted ones come back.`, PASSWORD_ADVICE_FOR_OPERATORS];
-    case 'none-to-keep':
-      return ['The data folder had no newer saved passwords that could be kept.', PASSWORD_ADVICE_FOR_OPERATORS];
-    case 'not-listed':
-    case 'unreadable':
-      return [PASSWORD_ADVICE_FOR_OPERATORS];
-  }
 }
 
 function describeNewer({ records, users }: NewerPasswords): string {

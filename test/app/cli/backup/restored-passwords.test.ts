@@ -120,8 +120,8 @@ describe('with passwords that were changed, deleted and added after the backup',
   });
 
   test.each([
-    ['--keep-passwords', 'Kept 3 saved passwords of 1 user from after the backup, so deleted ones stay deleted.'],
-    ['--no-keep-passwords', 'Discarded 3 saved passwords of 1 user from after the backup, so deleted ones come back.'],
+    ['--keep-passwords', 'Newer saved passwords stay (1 user)'],
+    ['--no-keep-passwords', 'Newer saved passwords are LOST, and deleted ones come back (1 user)'],
   ])('with %s, the report states the result and gives the advice', async (option, line) => {
     const { stdout, stderr } = await restore(option);
     expect([stdout, stdout, stderr]).toEqual([expect.stringContaining(line), expect.stringMatching(ADVICE), '']);
@@ -137,7 +137,7 @@ describe('with passwords that were changed, deleted and added after the backup',
 
   test("once they are discarded, --keep-passwords finds none until the guide's commands are run", async () => {
     const { replaced } = await report();
-    expect((await restore('--keep-passwords')).stdout).toContain('had no newer saved passwords');
+    expect((await report('--keep-passwords')).savedPasswords.outcome).toBe('none-to-keep');
     const guide = readFileSync('docs/self-hosting/backups.md', 'utf8');
     const [, commands = ''] = /#### Change your choice\n.*?```sh\n(.*?)```/s.exec(guide) ?? [];
     const program = `"${process.execPath}" --no-warnings "${process.cwd()}/app/cli/picl-idp.ts"`;

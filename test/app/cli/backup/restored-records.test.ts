@@ -69,7 +69,7 @@ test('a restore updates the global sync id in meta/syncids', async () => {
 test('data that a user deleted after the backup is restored only into a new folder', async () => {
   await backUp();
   const deletedAt = box.deleteSyncedData(101);
-  expect((await restore()).stdout).toMatch(/not restored because they deleted it after the backup: 1\./);
+  expect((await restore()).stdout).toMatch(/deleted the account after the backup \(1 user\)/);
   box.withRecords((records) => {
     expect(records.collections(101)).toEqual([]);
     expect(records.userModified(101)).toBe(deletedAt);
@@ -112,7 +112,7 @@ test('a lost records database is not mistaken for a deletion by the user', async
   await backUp();
   await rm(join(box.folder, 'records.sqlite'));
   box.withRecords((records) => records.collections(101));
-  expect((await restore()).stdout).not.toMatch(/was not restored/);
+  expect((await restore()).stdout).not.toMatch(/Sync data stays/);
   expect(box.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
 });
 
