@@ -17,7 +17,7 @@ import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { ANAS, command, fillRecords, GLOBAL, META, PASSWORDS, record, syncIdIn } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { accountOf, sessionOf } from '../../storage/records.ts';
+import { accountOf } from '../../storage/records.ts';
 
 const PAGE_BYTES = 4096;
 const TIME = '2027-01-02T15-04-05-678Z';
@@ -211,33 +211,3 @@ describe('over a damaged Sync database', () => {
     expect(read(PASSWORDS, 'bank')).toBe('old');
   });
 });
-
-test('a lock that fails although the permissions allow it points to the disk, not to sudo', async () => {
-  await backUp();
-  rmSync(at('box.writer'));
-  mkdirSync(at('box.writer'));
-  await expect(restore()).rejects.toThrow('cannot be locked: check that its disk is writable, is not full');
-});
-
-test("a restore's own timestamps do not count as a side's last write", async () => {
-  const account = accountOf(1);
-  await box.withAccounts((store) => store.createSession(sessionOf(1, account), { normalizedEmail: email, events: [] }));
-  await backUp();
-  const writtenAt = write(PASSWORDS, 'bank', 'new');
-  const names = ['records.sqlite', 'accounts.sqlite'];
-  for (const name of names) {
-    box.rows('PRAGMA wal_checkpoint');
-    copyFileSync(at(name), at(`${name}.rescued-${TIME}`));
-  }
-  for (const name of names) rmSync(at(name));
-  await restore();
-  const records = await sidesOf('records.sqlite');
-  const accounts = await sidesOf('accounts.sqlite');
-  expect(Date.parse(records.copy.lastWriteAt)).toBe(writtenAt * 10);
-  expect(Date.parse(records.present.lastWriteAt)).toBeLessThan(writtenAt * 10);
-  expect(accounts.present.lastWriteAt).toBe(accounts.copy.lastWriteAt);
-});
-
-async function sidesOf(name: string) {
-  return JSON.parse((await command('restore', at(`${name}.rescued-${TIME}`), '--data', box.folder, '--json')).stdout);
-}

@@ -11,10 +11,10 @@ import { readOffSwitches } from '../../../../app/cli/backup/password-history.ts'
 import { takeSnapshot } from '../../../../app/cli/backup/snapshot.ts';
 import { MIGRATIONS } from '../../../../app/services/syncstorage/store/database.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
-import { command, fillRecords } from '../../../support/cli/backups.ts';
+import { command, fillRecords, PASSWORDS, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import { accountOf } from '../../storage/records.ts';
+import { accountOf, sessionOf } from '../../storage/records.ts';
 
 const TIME = '2027-01-02T15-04-05-678Z';
 
@@ -147,4 +147,31 @@ test.each([
     takeSnapshot(box.folder, join(root, 'copy'), { isVisible: false, print, end: () => undefined }),
   ).rejects.toThrow(reason);
   expect(existsSync(at('backups'))).toBe(false);
+});
+
+test('a lock that fails although the permissions allow it points to the disk, not to sudo', async () => {
+  await backUp();
+  rmSync(at('box.writer'));
+  mkdirSync(at('box.writer'));
+  await expect(restore()).rejects.toThrow('cannot be locked: check that its disk is writable, is not full');
+});
+
+test("a restore's own timestamps do not count as a side's last write", async () => {
+  const account = accountOf(1);
+  const options = { normalizedEmail: account.email, events: [] };
+  await box.withAccounts((store) => store.createSession(sessionOf(1, account), options));
+  await backUp();
+  const writtenAt = box.withRecords((records) => records.write(PASSWORDS, [record('bank', 'new')]));
+  const names = ['records.sqlite', 'accounts.sqlite'];
+  for (const name of names) {
+    box.rows('PRAGMA wal_checkpoint');
+    copyFileSync(at(name), at(`${name}.rescued-${TIME}`));
+  }
+  for (const name of names) rmSync(at(name));
+  await restore();
+  const records = await restore(at(`records.sqlite.rescued-${TIME}`));
+  const accounts = await restore(at(`accounts.sqlite.rescued-${TIME}`));
+  expect(Date.parse(records.copy.lastWriteAt)).toBe(writtenAt * 10);
+  expect(Date.parse(records.present.lastWriteAt)).toBeLessThan(writtenAt * 10);
+  expect(accounts.present.lastWriteAt).toBe(accounts.copy.lastWriteAt);
 });

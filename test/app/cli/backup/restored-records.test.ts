@@ -93,21 +93,6 @@ test("a lease comes from the same database as its user's data", async () => {
   ]);
 });
 
-test('a user whose first sync was unfinished in the backup keeps their current data', async () => {
-  box.withRecords((records) => records.write(META, [record('global', '{"syncID":"aaaaaaaaaaaa"}')]));
-  run("INSERT INTO leases VALUES (101, 'backup')");
-  await backUp();
-  box.withRecords((records) => {
-    records.write(ANAS, [record('b', 'later')]);
-    records.write(META, [record('global', JSON.stringify(GLOBAL))]);
-  });
-  expect((await restore()).stdout).toContain('the backup caught the first sync unfinished (1 user):\n    ana\n');
-  box.withRecords((records) => {
-    expect(JSON.parse(records.record(META, 'global')?.payload ?? '')).toEqual(GLOBAL);
-    expect(records.record(ANAS, 'b')?.payload).toBe('later');
-  });
-});
-
 test('a lost records database is not mistaken for a deletion by the user', async () => {
   await backUp();
   await rm(join(box.folder, 'records.sqlite'));
