@@ -147,8 +147,11 @@ export function formatPlan(accounts: 'kept' | 'restored', plan: PlanSummary | un
   return formatLines(lines);
 }
 
-export function formatCopyPlan(plan: PlanSummary): string {
-  return formatLines(formatGroups(plan, 'copy'));
+export function formatCopyPlan(plan: PlanSummary, isHistoryGone: boolean): string {
+  const history = isHistoryGone
+    ? ["The copy's password history is erased, and no present one can take its place."]
+    : [];
+  return formatLines([...formatGroups(plan, 'copy'), ...history]);
 }
 
 function formatLines(lines: readonly string[]): string {

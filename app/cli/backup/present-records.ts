@@ -75,6 +75,14 @@ async function open(options: PresentOptions, scratch: Record<'copy' | 'salvage',
   return { state: 'intact', uri: immutableUri(migrated) };
 }
 
+/** Whether the database has anything that must outlast the restore of a copy. */
+export function hasHistoryOrDeletions({ uri }: PresentRecords): boolean {
+  if (uri === undefined) return false;
+  using database = new DatabaseSync(uri, { readOnly: true });
+  const select = 'SELECT 1 FROM passwordHistorySettings UNION ALL SELECT 1 FROM dataDeletions WHERE deletedAt > 0';
+  return database.prepare(select).get() !== undefined;
+}
+
 /** @returns `outdated` if `openRecords` would change the database */
 function compareSchema(file: string): 'ready' | 'outdated' | 'too-new' {
   using database = new DatabaseSync(file, { readOnly: true });

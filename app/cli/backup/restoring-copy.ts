@@ -41,7 +41,7 @@ import { checkSpaceForMounted } from './installing.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { erasePasswordHistory, hasPasswordHistory, readOffSwitches } from './password-history.ts';
 import { formatCopyPlan, type PlanSummary, summarizePlan } from './plan-report.ts';
-import { type PresentRecords, withPresentRecords } from './present-records.ts';
+import { hasHistoryOrDeletions, type PresentRecords, withPresentRecords } from './present-records.ts';
 import { applyRecordsPlan, planRecords } from './records.ts';
 import { describeReplaced, formatDryRun } from './restore-report.ts';
 import { KEYRING } from './secret-files.ts';
@@ -204,10 +204,10 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
     name === ACCOUNTS_FILE ? await findAccountsObstacle(folder, staged) : findRecordsObstacle(folder, staged);
   if (obstacle !== undefined) throw refusal(obstacle);
   const hadHistory = isOutdated && hasPasswordHistory(staged);
-  const plan = isOutdated ? await mergeWithPresent(folder, options) : undefined;
-  if (plan !== undefined && plan.present !== 'intact') erasePasswordHistory(staged, offSwitches);
+  const plan = isOutdated ? await mergeWithPresent(folder, offSwitches, options) : undefined;
   const isHistoryGone = hadHistory && !hasPasswordHistory(staged);
-  if (!(await confirm('Move the present database aside, and install the copy?', plan && formatCopyPlan(plan))))
+  const consequence = plan && formatCopyPlan(plan, isHistoryGone);
+  if (!(await confirm('Move the present database aside, and install the copy?', consequence)))
     return { ...UNCHANGED, plan };
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
@@ -221,15 +221,22 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
 }
 
 /** Plans the restore of a Sync database, and carries the plan out on the staged copy. */
-async function mergeWithPresent(folder: string, { staging, dryRun }: StagingOptions): Promise<PlanSummary> {
+async function mergeWithPresent(
+  folder: string,
+  offSwitches: readonly string[],
+  { staging, dryRun }: StagingOptions,
+): Promise<PlanSummary> {
   const file = realPathOf(join(staging, RECORDS_FILE));
   const situation = { isFolderNewer: false, isCopy: true, keepsAccounts: true, assignedUids: undefined };
   let isOpened = false;
   const merge = (present: PresentRecords) => {
     isOpened = true;
     const restore = { ...situation, file, present, now: toSyncTime(Date.now()) };
-    const users = planRecords(restore);
-    applyRecordsPlan(restore, { users, keepsPasswords: false });
+    // Even planning would migrate the copy, which an older release might then refuse.
+    const isMerged = hasHistoryOrDeletions(present);
+    const users = isMerged ? planRecords(restore) : [];
+    if (isMerged) applyRecordsPlan(restore, { users, keepsPasswords: false });
+    else erasePasswordHistory(file, offSwitches);
     const summary = { present: present.state, isFolderNewer: false, passwords: 'discard' } as const;
     return summarizePlan(users, { ...summary, accountFolders: [folder], namesAll: dryRun });
   };
