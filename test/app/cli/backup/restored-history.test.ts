@@ -55,8 +55,8 @@ test('versions from before and after a key change decrypt after a restore and a 
     const key = await importKeyBundle(Buffer.concat(pair));
     await user.device('DELETE', '/storage');
     await saveMeta(user);
-    await user.saveKeys(await encryptRecord({ default: pair.map((half) => half.toString('base64')) }, syncKey));
-    for (const password of passwords) await user.save('a', await encryptRecord({ password }, key));
+    await user.saveKeys(await encryptRecord({ default: pair.map((half) => half.toString('base64')) }, syncKey, false));
+    for (const password of passwords) await user.save('a', await encryptRecord({ password }, key, false));
   };
   await serve((ana) => startAfresh(ana, 'one', 'two'));
   await backUp();
