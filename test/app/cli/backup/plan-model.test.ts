@@ -1,6 +1,9 @@
-/** Random uploads, deletions, backups and restores. Both the printed plan and the result must equal a simple model. */
+/**
+ * Random uploads, deletions, backups and restores. Both the printed plan and the result must equal a simple model, and
+ * keep invariants that do not depend on the rules.
+ */
 
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, jest, test } from '@jest/globals';
@@ -16,6 +19,7 @@ import { tempDir } from '../../../support/temp-dir.ts';
 import { WRONG_SIZES } from '../../services/syncstorage/support/storage-service.ts';
 
 const ROUNDS = 14;
+const START_MS = 1_800_000_000_000;
 /** The plan names ten users of a group. */
 const USERS_MAX = 10;
 const META = {
@@ -45,7 +49,8 @@ interface Model {
   /** The uids that have an account. */
   assigned: number[];
   users: Record<number, User>;
-  /** The backups that the folder lists. */
+  /** The files of the backups that the folder lists. */
+  listed: string[];
   backups: { readonly file: string; readonly model: Model }[];
 }
 
@@ -161,9 +166,16 @@ async function act(box: StoppedBox, model: Model, choices: Round['before']): Pro
 }
 
 /** Changes the model as a restore should. @returns the uids under each line of the plan */
-function restoreModel(model: Model, backup: Model, one: Round): Record<string, number[]> {
+function restoreModel(
+  model: Model,
+  { file, model: backup }: Model['backups'][number],
+  one: Round,
+): Record<string, number[]> {
   const plan: Record<string, number[]> = {};
-  if (one.loss === 'accounts') Object.assign(model, { assigned: [...backup.assigned], backups: [] });
+  const note = (line: string, uid: number) => Object.assign(plan, { [line]: [...(plan[line] ?? []), uid] });
+  const isListed = model.listed.includes(file);
+  if (one.loss === 'accounts' || !isListed)
+    Object.assign(model, { assigned: [...backup.assigned], listed: [...backup.listed] });
   for (const uid of Object.keys({ ...backup.users, ...model.users }).map(Number)) {
     const old = structuredClone(backup.users[uid] ?? newUser());
     const user = (one.loss === 'records' ? undefined : model.users[uid]) ?? { ...newUser(), deletedAt: old.deletedAt };
@@ -172,12 +184,28 @@ function restoreModel(model: Model, backup: Model, one: Round): Record<string, n
       user.history = [];
       delete user.storage.bookmark;
     }
-    const lines = model.assigned.includes(uid)
-      ? restoreUser(user, old.storage, { ...one, backupStep: backup.step })
-      : dropUser(user, old.storage);
-    for (const line of lines) plan[line] = [...(plan[line] ?? []), uid];
+    const presentKeys = user.storage.keys;
+    const lines = isListed ? [] : forgetUncompared(user, old, backup.step);
+    user.deletedAt = Math.max(user.deletedAt, old.deletedAt);
+    if (model.assigned.includes(uid))
+      lines.push(...restoreUser(user, old.storage, { ...one, backupStep: backup.step }));
+    else lines.push(...dropUser(user, old.storage));
+    addReplacedKeys(user, presentKeys);
+    for (const line of lines) note(line, uid);
   }
   return plan;
+}
+
+/** Over an unlisted backup, only a later deletion keeps a storage, and an erasure that only the backup knows counts. */
+function forgetUncompared(user: User, old: User, backupStep: number): string[] {
+  if (!hasData(old.storage) || user.deletedAt <= backupStep) user.storage = { passwords: {} };
+  if (old.deletedAt <= user.deletedAt || user.history.length === 0) return [];
+  user.history = [];
+  return ['Present password history is LOST'];
+}
+
+function addReplacedKeys({ storage, history }: User, keys: number | undefined): void {
+  if (keys !== undefined && keys !== storage.keys && history.length > 0) history.push(keys);
 }
 
 function dropUser(user: User, old: Storage): string[] {
@@ -198,8 +226,6 @@ function restoreUser(user: User, old: Storage, options: Round & { readonly backu
     return stays('the user chose "Delete synced data" or deleted the account after the backup');
   if (old.meta === 'unfinished' && hasData(present)) return stays('the backup caught the first sync unfinished');
   user.storage = old;
-  if (present.keys !== undefined && present.keys !== old.keys && user.history.length > 0)
-    user.history.push(present.keys);
   return [...lines, 'Sync data comes from the backup', ...mergePasswords(old, present, options)];
 }
 
@@ -256,16 +282,72 @@ function expectModel(box: StoppedBox, model: Model): void {
   expect(database.prepare(WRONG_SIZES).all()).toEqual([]);
 }
 
+/** A saved password, a version, keys or a deletion, and the step that made it. */
+interface Secret {
+  readonly uid: number;
+  readonly kind: 'passwords' | 'version' | 'crypto' | 'bookmarks' | 'deletion';
+  readonly id: string;
+  readonly step: number;
+}
+
+function readSecrets(box: StoppedBox): readonly Secret[] {
+  const file = join(box.folder, 'records.sqlite');
+  if (!existsSync(file)) return [];
+  using database = new DatabaseSync(file);
+  const select = database.prepare(`SELECT uid, name AS kind, id, payload + 0 AS step
+    FROM collections JOIN records ON collection = number WHERE name <> 'meta'
+    UNION ALL SELECT uid, 'version', id, payload + 0 FROM passwordHistories JOIN passwordVersions ON history = number WHERE uid
+    UNION ALL SELECT uid, 'version', id, payload + 0 FROM passwordHistories JOIN passwordHistoryWipes AS wipe
+      ON history = passwordHistories.number JOIN records ON collection = wipe.number WHERE uid
+    UNION ALL SELECT uid, 'deletion', '', (deletedAt * 10 - ${START_MS}) / 1000 FROM dataDeletions WHERE deletedAt`);
+  return select.all() as unknown as Secret[];
+}
+
+function expectInvariants({
+  before,
+  after,
+  stdout,
+}: Record<'before' | 'after', readonly Secret[]> & { stdout: string }): void {
+  const groups = Object.entries(parsePlan(stdout));
+  const isMarked = (uid: number, loss: RegExp) => groups.some(([line, uids]) => loss.test(line) && uids.includes(uid));
+  const has = (list: readonly Secret[], uid: number, matches: (other: Secret) => boolean) =>
+    list.some((other) => other.uid === uid && matches(other));
+  const isAnnounced = ({ uid, kind }: Secret) =>
+    kind === 'version'
+      ? isMarked(uid, /history is LOST/) || stdout.includes('any password history are LOST')
+      : isMarked(uid, /(passwords are|Sync data is) LOST/) || stdout.includes('saved passwords are LOST, unless');
+  // A later write of the same login is no loss.
+  const remains = ({ uid, kind, id, step }: Secret) =>
+    has(
+      after,
+      uid,
+      (other) =>
+        other.kind === kind && other.id === id && (kind === 'version' ? other.step === step : other.step >= step),
+    );
+  const lost = before.filter((one) => ['passwords', 'version', 'deletion'].includes(one.kind) && !remains(one));
+  const wasDeleted = ({ uid, step }: Secret) =>
+    has(before, uid, (other) => other.kind === 'deletion' && other.step > step);
+  const wasErased = ({ uid, kind, step }: Secret) =>
+    kind === 'version' &&
+    !has(before, uid, (other) => ['version', 'crypto'].includes(other.kind) && other.step === step);
+  expect({
+    lostSilently: lost.filter((one) => one.kind === 'deletion' || !isAnnounced(one)),
+    returned: after.filter((one) => wasDeleted(one) || wasErased(one)),
+  }).toEqual({ lostSilently: [], returned: [] });
+}
+
 test.each([SEED, SEED + 1, SEED + 2])(
   'the plan and the result of each restore equal the model (seed %i)',
   async (seed) => {
     const root = tempDir(memoryTmpdir());
     const box = await makeStoppedBox(join(root, 'data'));
-    const model: Model = { step: 0, assigned: [], users: {}, backups: [] };
-    using _clock = jest.spyOn(Date, 'now').mockImplementation(() => 1_800_000_000_000 + model.step * 1000);
+    const model: Model = { step: 0, assigned: [], users: {}, listed: [], backups: [] };
+    using _clock = jest.spyOn(Date, 'now').mockImplementation(() => START_MS + model.step * 1000);
     for (const one of fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true })) {
       await act(box, model, one.before);
-      const newest = { file: join(root, `${model.step}.tar.gz`), model: structuredClone({ ...model, backups: [] }) };
+      const file = join(root, `${model.step}.tar.gz`);
+      model.listed.push(file);
+      const newest = { file, model: structuredClone({ ...model, backups: [] }) };
       await command('backup', newest.file, '--data', box.folder);
       model.backups.unshift(newest);
       await act(box, model, one.after);
@@ -277,8 +359,10 @@ test.each([SEED, SEED + 1, SEED + 2])(
       }
       const backup = model.backups[one.backup] ?? newest;
       const option = one.keepsPasswords ? '--keep-passwords' : '--no-keep-passwords';
+      const before = readSecrets(box);
       const { stdout } = await command('restore', backup.file, '--data', box.folder, option);
-      expect(parsePlan(stdout)).toEqual(restoreModel(model, backup.model, one));
+      expectInvariants({ before, after: readSecrets(box), stdout });
+      expect(parsePlan(stdout)).toEqual(restoreModel(model, backup, one));
       expectModel(box, model);
     }
   },
