@@ -6,9 +6,10 @@
 import { DatabaseSync } from 'node:sqlite';
 import { RECORD_OVERHEAD_BYTES } from '../../services/syncstorage/rules.ts';
 import { inTransaction } from '../../services/syncstorage/store/database.ts';
-import { INSERT_VERSION, KEYS_BYTES_MAX } from '../../services/syncstorage/store/password-history/recording.ts';
 import {
   ERASE_ALL_HISTORIES,
+  INSERT_VERSION,
+  KEYS_BYTES_MAX,
   PASSWORD_HISTORY_TABLES,
   ROLLBACK_TRIGGERS,
 } from '../../services/syncstorage/store/password-history/schema.ts';

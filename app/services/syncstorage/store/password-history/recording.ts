@@ -8,10 +8,7 @@ import { isThunderbirdUser } from '../../../../domain/assignments/account-users.
 import { RECORD_OVERHEAD_BYTES } from '../../rules.ts';
 import { inTransaction } from '../steps.ts';
 import { type ExpiryClock, type HostClocks, startExpiryClock } from './expiry-clock.ts';
-import { ERASE_ALL_HISTORIES, ROLLBACK_TRIGGERS } from './schema.ts';
-
-/** Firefox's record has about 400 bytes. The limit bounds the response that carries all of a user's earlier keys. */
-export const KEYS_BYTES_MAX = 8192;
+import { ERASE_ALL_HISTORIES, INSERT_VERSION, KEYS_BYTES_MAX, ROLLBACK_TRIGGERS } from './schema.ts';
 
 /** Whether the collection's records can become versions. */
 export function isHistoryCollection(collection: string): boolean {
@@ -67,9 +64,6 @@ const CLOSE_GAPS = `
   DELETE FROM passwordHistoryWipes WHERE number NOT IN (SELECT number FROM deletedCollections)
     OR history IN (SELECT number FROM passwordHistories WHERE uid IS NULL);
   DELETE FROM passwordHistoryGaps`;
-
-export const INSERT_VERSION =
-  'INSERT INTO passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)';
 
 /** @param source a table or view that has the columns of `passwordHistoryWipes` */
 const insertVersion = (source: string) =>

@@ -40,6 +40,12 @@ export const PASSWORD_HISTORY_TABLES = `
   ) STRICT;
   CREATE TABLE IF NOT EXISTS passwordHistoryGaps (uid INTEGER PRIMARY KEY, mustErase INTEGER NOT NULL) STRICT`;
 
+/** Firefox's `crypto/keys` has about 400 bytes. The limit bounds the response with all of a user's earlier keys. */
+export const KEYS_BYTES_MAX = 8192;
+
+export const INSERT_VERSION =
+  'INSERT INTO passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)';
+
 const noteGap = (mustErase: string) =>
   `INSERT INTO passwordHistoryGaps VALUES (old.uid, ${mustErase})
    ON CONFLICT (uid) DO UPDATE SET mustErase = max(mustErase, excluded.mustErase)`;
