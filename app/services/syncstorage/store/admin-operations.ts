@@ -28,6 +28,7 @@ interface Dependencies {
   readonly owners: Owners;
   readonly leases: Leases;
   readonly noteDataDeletion: NoteDataDeletion;
+  readonly isStillDeleted: (uid: number) => boolean;
   /** Removes entries from the password history, to which triggers copy each replaced or deleted login. */
   readonly history: HistoryRemoval;
   readonly hasPasswordHistory: boolean;
@@ -58,8 +59,11 @@ export function createAdminOperations(deps: Dependencies): AdminOperations {
       writeDurably(uid, () => {
         // The password history is erased in the same transaction, because it would keep a copy of each deleted login.
         atomically(() => {
-          const deletedAt = writer.deleteCollections(uid);
-          if (isByUser) deps.noteDataDeletion(uid, deletedAt);
+          // The sweeper repeats an account's deletion at each start. A new timestamp would outdate later backups.
+          if (!deps.isStillDeleted(uid)) {
+            const deletedAt = writer.deleteCollections(uid);
+            if (isByUser) deps.noteDataDeletion(uid, deletedAt);
+          }
           history.erase(uid);
         });
         leases.remove(uid);

@@ -32,3 +32,12 @@ export function prepareDataDeletionNote(database: DatabaseSync): NoteDataDeletio
   );
   return (uid, deletedAt) => void upsert.run(uid, deletedAt);
 }
+
+/** Returns a test of whether a uid's deletion is recorded, and nothing has been stored since. */
+export function prepareDataDeletionCheck(database: DatabaseSync): (uid: number) => boolean {
+  const select = database.prepare(
+    `SELECT 1 FROM dataDeletions JOIN users USING (uid) WHERE uid = ?1 AND deletedAt >= modified
+     AND NOT EXISTS (SELECT 1 FROM collections WHERE uid = ?1) AND NOT EXISTS (SELECT 1 FROM batches WHERE uid = ?1)`,
+  );
+  return (uid) => select.get(uid) !== undefined;
+}

@@ -15,7 +15,7 @@ import { readAddresses, saveCurrentAddress } from './addresses.ts';
 import { createAdminOperations } from './admin-operations.ts';
 import { createBatches } from './batches.ts';
 import { createCleaner } from './cleaner.ts';
-import { prepareDataDeletionNote } from './data-deletions.ts';
+import { prepareDataDeletionCheck, prepareDataDeletionNote } from './data-deletions.ts';
 import { createFlusher, type Flusher, type FlushFile } from './flusher.ts';
 import { createStorageHealth } from './health.ts';
 import { createLeases, type Leases } from './leases.ts';
@@ -89,6 +89,7 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
     owners: createOwners(database, writeLock.noteFailure),
     leases: createLeases(database),
     noteDataDeletion: prepareDataDeletionNote(database),
+    isStillDeleted: prepareDataDeletionCheck(database),
     health: createStorageHealth(database, { now: () => performance.now() }),
     history: createHistoryRemoval(database, clock, now),
   };
