@@ -15,7 +15,7 @@ import { ownerOf } from '../../../domain/assignments/token-payload.ts';
 import { withTimeout } from '../../../platform/bounded-calls.ts';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
 import type { Assignment, AssignmentStore, LeftData } from '../../../storage/assignment-ports.ts';
-import type { StorageClient } from '../../syncstorage/client.ts';
+import type { StorageClient, StorageUser } from '../../syncstorage/client.ts';
 import type { AccountLookup } from './accounts.ts';
 
 const SWEEP_INTERVAL_MS = 5000;
@@ -122,6 +122,15 @@ export async function deleteOwnedData(client: StorageClient, email: string): Pro
   for (const user of owned) await client.deleteData([user]);
 }
 
+/** Records the deletion only for the account's own uids, because the record covers all uids of the stored owner. */
+async function deleteForAccount(client: StorageClient, email: string, users: readonly StorageUser[]): Promise<void> {
+  const { foreignUids } = await client.ownership({ owners: [ownerOf(email)], uids: users.map(({ uid }) => uid) });
+  for (const user of users) {
+    if (foreignUids.includes(user.uid)) await client.deleteData([user]);
+    else await client.deleteDataByUser([user]);
+  }
+}
+
 interface SweepOptions extends SweeperOptions {
   readonly storage: () => Promise<StorageClient>;
   readonly node: string;
@@ -152,7 +161,7 @@ function createSweep({
     const { user } = await store.findUser({ service: SYNC_SERVICE, email });
     const supersededUids = isSuperseded(previousUid, { uid, user }) ? [previousUid] : [];
     const superseded = supersededUids.map((oldUid) => ({ uid: oldUid, node }));
-    if (isAccountDeleted) await client.deleteDataByUser([...superseded, { uid, node }]);
+    if (isAccountDeleted) await deleteForAccount(client, email, [...superseded, { uid, node }]);
     else if (superseded.length > 0) await client.deleteData(superseded);
     if (isAccountDeleted && user?.generation === RETIRED_GENERATION) {
       await deleteOwnedData(client, email);

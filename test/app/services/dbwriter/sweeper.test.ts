@@ -21,6 +21,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   let email: string;
   let sweeper: Sweeper;
   let storage: { revoked: Set<number>; deleted: Set<number>; deletedByUser: Set<number>; isDown: boolean };
+  let foreignUids: number[];
   let aheadMs: number;
   let warnings: string[];
 
@@ -32,7 +33,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   const client: StorageClient = {
     usage: async () => ({}),
     lastUpload: async () => null,
-    ownership: async () => ({ owned: [], foreignUids: [] }),
+    ownership: async () => ({ owned: [], foreignUids }),
     takeConflicts: async () => [],
     deleteDataByUser: (users) => {
       for (const { uid } of users) storage.deletedByUser.add(uid);
@@ -59,6 +60,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     ana = await addAccount(store, 1);
     email = `${ana.uid}@accounts.example`;
     storage = { revoked: new Set(), deleted: new Set(), deletedByUser: new Set(), isDown: false };
+    foreignUids = [];
     aheadMs = 0;
     warnings = [];
     sweeper = start();
@@ -98,6 +100,15 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await newUid();
     await expectSwept({ revoked: [first, second], deleted: [first] });
     expect([...storage.deletedByUser]).toEqual([]);
+  });
+
+  test("an account's deletion is not recorded for a uid that has another owner", async () => {
+    const uids = [await newUid(), await newUid()];
+    foreignUids = uids.slice(0, 1);
+    await deleteAccount(store, ana);
+    await store.retireUser(email);
+    await expectSwept({ revoked: uids, deleted: uids });
+    expect([...storage.deletedByUser]).toEqual(uids.slice(1));
   });
 
   test('all data of a deleted account are deleted, and stay listed for the purge', async () => {
