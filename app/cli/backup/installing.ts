@@ -71,8 +71,10 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   // 1. Compare the data folder with the backup. A folder that lists the backup's id is at least as new as the backup.
   // A folder that was replaced with an older copy does not list it.
   // A dry run leaves a write-ahead log unmerged. Without one, this only checks that no other process has the file open.
+  // The check would turn an empty file into a database.
+  const isEmpty = (file: string) => statSync(file, { throwIfNoEntry: false })?.size === 0;
   for (const file of DATABASES.map((name) => join(folder, name)))
-    if (!dryRun || !hasLog(file)) await checkpointDatabase(file);
+    if (!dryRun || !(hasLog(file) || isEmpty(file))) await checkpointDatabase(file);
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
 

@@ -93,6 +93,13 @@ describe('--dry-run', () => {
     expect(read(PASSWORDS, 'bank')).toBe('new');
   });
 
+  test('leaves an empty database file empty', async () => {
+    await backUp();
+    writeFileSync(at('records.sqlite'), '');
+    await restore('--dry-run');
+    expect(readFileSync(at('records.sqlite'))).toHaveLength(0);
+  });
+
   test('leaves an interrupted restore alone', async () => {
     await backUp();
     mkdirSync(at('restore.ready'));
