@@ -146,7 +146,7 @@ test('a rescued copy keeps it, but one that was set aside gets the present one a
 
   await signedIn.page('PUT', HISTORY, { body: { isEnabled: false } });
   await box.stop({ keepData: true });
-  expect(await operate('restore', setAside)).toContain("stays, in place of the copy's");
+  expect(await operate('restore', setAside)).toContain('Sync data comes from the copy');
   expect(versionsOf('kim')).toEqual([]);
   await start(...samePort);
   expect(await (await signInBoth(box, kim.credentials)).list()).toMatchObject({ isEnabled: false, versions: [] });
