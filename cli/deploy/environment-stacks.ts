@@ -162,12 +162,14 @@ function isDeclared(stack: DeployedStack, sources: readonly AssembledStack[]): b
 
 /**
  * Recognizes this app's stacks without their tags. CDK writes the bootstrap qualifier into a parameter of each
- * template. Other apps may share any qualifier but `piclidp`, so the template must then also have this app's description.
+ * template. Other apps may share any qualifier but `piclidp`, so the template must then also have this app's
+ * description, or name this app's tag, as those with instances do.
  */
 function isFromThisApp({ name, template }: DeployedStack, sources: readonly AssembledStack[] = []): boolean {
   const versionParameter = template.Parameters?.['BootstrapVersion']?.Default;
   if (versionParameter === versionParameterOf(BOOTSTRAP_QUALIFIER)) return true;
   if (versionParameter !== versionParameterOf(bootstrapQualifier())) return false;
+  if (JSON.stringify(template.Resources).includes(`"${ENVIRONMENT_TAG}"`)) return true;
   const descriptionOf = (described?: Template & { readonly Description?: string }) => described?.Description;
   const description = descriptionOf(sources.find((source) => source.name === name)?.template);
   return description !== undefined && description === descriptionOf(template);

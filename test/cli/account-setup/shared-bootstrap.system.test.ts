@@ -189,6 +189,18 @@ describe('a shared bootstrap', () => {
     );
     expect(() => requireTags({ untagged: sources }, sources)).toThrow('has lost its tags');
   });
+
+  test('still recognizes our stack without its tags and without sources, by the tag in its template', () => {
+    const Parameters = { BootstrapVersion: { Type: 'String', Default: '/cdk-bootstrap/acme/version' } };
+    const Tags = [{ Key: 'picl-idp:environment', Value: 'prod' }];
+    const Resources = { Volume: { Type: 'AWS::EC2::Volume', Properties: { Tags } } };
+    const stack = {
+      ...stackWith('prod-us-east-1-data', {}),
+      template: { Parameters, Resources },
+      status: 'CREATE_COMPLETE',
+    };
+    expect(() => requireTags({ untagged: [stack as unknown as DeployedStack] }, [])).toThrow('has lost its tags');
+  });
 });
 
 describe('our bootstrap', () => {
