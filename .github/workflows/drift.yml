@@ -34,7 +34,7 @@ jobs:
           node-version: 24
           package-manager-cache: false
       - run: npm ci
-      - run: npx cdk synth --quiet --output cdk.out
+      - run: npx cdk synth --quiet --output cdk.out -c picl-idp:environment=
         env:
           # The check needs only the names of the stacks and resources, so sources that are not baked yet must not stop it.
           PICL_IDP_BEFORE_BAKE: all
