@@ -5,10 +5,10 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { App } from 'aws-cdk-lib';
+import { NOT_VALIDATED_RULE, VALIDATION_REPORT_FILE } from '../cli/topology/validation-report.ts';
 
-/** The CDK CLI fails a deploy if this file of the assembly reports a failure. */
-const REPORT_FILE = 'validation-report.json';
-const VALIDATED_FILE = /^manifest\.json$|\.(template|metadata)\.json$/;
+/** The files of a `Stage` are in a subfolder. */
+const VALIDATED_FILE = /^(assembly-.*\/)?manifest\.json$|\.(template|metadata)\.json$/;
 
 const NOT_VALIDATED_REPORT = JSON.stringify({
   version: '1.0.0',
@@ -18,7 +18,7 @@ const NOT_VALIDATED_REPORT = JSON.stringify({
       conclusion: 'failure',
       violations: [
         {
-          ruleName: 'NotValidated',
+          ruleName: NOT_VALIDATED_RULE,
           description: '`cdk ls` wrote this assembly without validating it. Run `npx cdk synth` first.',
           severity: 'fatal',
           // An empty path applies to every stack.
@@ -51,7 +51,7 @@ export function isListing(app: App): boolean {
  * Otherwise the report makes `cdk deploy --app cdk.out` fail.
  */
 export function synthesizeForListing(app: App): void {
-  const reportFile = join(app.outdir, REPORT_FILE);
+  const reportFile = join(app.outdir, VALIDATION_REPORT_FILE);
   const previousReport = existsSync(reportFile) ? readFileSync(reportFile) : NOT_VALIDATED_REPORT;
   const previousHash = hashOfAssembly(app.outdir);
   // Synthesis may fail or be interrupted after it has changed a template.
@@ -64,12 +64,12 @@ export function synthesizeForListing(app: App): void {
 
 /** With validation turned off, the CDK would leave the report of an earlier `cdk ls` in place, and the CLI would fail. */
 export function removeValidationReport(app: App): void {
-  rmSync(join(app.outdir, REPORT_FILE), { force: true });
+  rmSync(join(app.outdir, VALIDATION_REPORT_FILE), { force: true });
 }
 
 function hashOfAssembly(folder: string): string {
   const hash = createHash('sha256');
-  const files = readdirSync(folder).filter((name) => VALIDATED_FILE.test(name));
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => VALIDATED_FILE.test(name));
   for (const name of files.sort()) hash.update(`${name}\0`).update(readFileSync(join(folder, name)));
   return hash.digest('hex');
 }

@@ -61,6 +61,12 @@ describe('with a cdk-nag finding and a validation finding in the box', () => {
     }
   });
 
+  test('picl-idp deploy refuses the assembly of cdk ls before it changes the account', async () => {
+    const { result, writes } = await project.deploy(['--yes', '--assembly', 'cdk.out']);
+    expect(result).toMatchObject({ code: 1, outcome: 'refused', cause: expect.stringContaining('is not validated') });
+    expect(writes).not.toContain('CreatePolicy');
+  });
+
   test('with validation turned off, cdk synth succeeds after cdk ls', async () => {
     const synth = ['node_modules/aws-cdk/bin/cdk', 'synth', '--quiet'];
     expect(await node(synth, { CDK_VALIDATION: 'false' })).toMatchObject({ code: 0 });
