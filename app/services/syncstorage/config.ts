@@ -45,6 +45,9 @@ export const SYNCSTORAGE_SETTINGS = z
     SYNCSTORAGE_BUFFER_MIB: integerFrom(INTERNAL_LIMITS.bytes / MIB, 1024)
       .default(INTERNAL_LIMITS.bytes / MIB)
       .describe('total size of the request and response bodies in memory'),
+    SYNCSTORAGE_GC_GROWTH_MIB: integerFrom(16, 1024)
+      .default(16)
+      .describe('growth of the heap and buffers that triggers a garbage collection; more saves CPU time'),
     SYNCSTORAGE_QUOTA_MIB: integerFrom(1, 1_000_000)
       .optional()
       .describe(

@@ -6,15 +6,17 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-const GROWTH_BYTES_MAX = 16_777_216;
 /**
  * The minimum interval between checks. Reading heap statistics costs as much as a database query, and little memory can
  * be allocated in 1 ms.
  */
 const CHECK_EVERY_MS = 1;
 
-/** @returns a function to call after potentially large allocations. */
-export function createGcTrigger(): () => void {
+/**
+ * @param growthBytesMax how much the heap and buffers may grow before a collection
+ * @returns a function to call after potentially large allocations
+ */
+export function createGcTrigger(growthBytesMax: number): () => void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as NodeJS.GCFunction;
   const usedBytes = () => {
@@ -30,10 +32,10 @@ export function createGcTrigger(): () => void {
     nextCheckAt = now + CHECK_EVERY_MS;
     const used = usedBytes();
     baselineBytes = Math.min(baselineBytes, used);
-    if (used - baselineBytes < GROWTH_BYTES_MAX) return;
+    if (used - baselineBytes < growthBytesMax) return;
     // Try a minor collection first. It is much faster than a full collection and is often sufficient.
     collect({ type: 'minor' });
-    if (usedBytes() - baselineBytes < GROWTH_BYTES_MAX / 2) return;
+    if (usedBytes() - baselineBytes < growthBytesMax / 2) return;
     collect();
     baselineBytes = usedBytes();
   };

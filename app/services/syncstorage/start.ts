@@ -37,7 +37,7 @@ export async function startSyncstorage({ log, environment }: ServiceContext): Pr
     authenticate: createAuthentication({ secrets, now: Date.now }),
     checkSecrets: () => assertHasSecret(secrets, config),
     store,
-    collectGarbageIfNeeded: createGcTrigger(),
+    collectGarbageIfNeeded: createGcTrigger(config.SYNCSTORAGE_GC_GROWTH_MIB * MIB),
     serviceCalls,
     failover: otherNodeUrl === undefined ? undefined : createFailover({ otherNodeUrl, secrets, now: Date.now, log }),
     connectionsMax: config.SYNCSTORAGE_CONNECTIONS_MAX,

@@ -89,7 +89,7 @@ describe.each(ROLES)('%s', (role) => {
   const unit = roleUnit(role);
 
   test('runs its release program as a dedicated user, with the settings from user data', () => {
-    const flags = role === 'syncstorage' ? ' --max-semi-space-size=2' : '';
+    const flags = role === 'syncstorage' ? ' --min-semi-space-size=32 --max-semi-space-size=32' : '';
     expect(first(unit, 'ExecStart')).toBe(
       `/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning${flags} /opt/picl-idp/release/${role}.js`,
     );
