@@ -16,13 +16,13 @@ import { mysqlCreate, mysqlStatusPoll } from './mysql/benchmarks.ts';
 import { pagesReady, pagesSize } from './pages-benchmarks.ts';
 import { storageDelay } from './storage/delay-benchmark.ts';
 import { storageFirstSync, storageMemory } from './storage/first-sync-benchmarks.ts';
-import { mysqlStorageFlood, storageFlood } from './storage/flood-benchmark.ts';
+import { MYSQL_FLOOD_BENCHMARKS, storageFlood } from './storage/flood-benchmark.ts';
 import { storageList } from './storage/list-benchmark.ts';
 import { mysqlStorageGrowth, mysqlStorageRead, mysqlStorageWrite } from './storage/mysql-benchmarks.ts';
 import { storagePasswordHistory } from './storage/password-history-benchmark.ts';
 import { STORAGE_PEER_BENCHMARKS } from './storage/peer-benchmarks.ts';
 import { storageGrowth, storageRead, storageWrite } from './storage/throughput-benchmarks.ts';
-import { mysqlStorageToday } from './storage/today-benchmark.ts';
+import { mysqlStorageCpu, mysqlStorageToday } from './storage/today-benchmark.ts';
 import { synthApp, synthCold, synthValidated } from './synth-benchmarks.ts';
 import {
   tokenBrowserId,
@@ -85,7 +85,8 @@ export const BENCHMARKS: readonly Benchmark[] = [
   mysqlStorageRead,
   mysqlStorageGrowth,
   mysqlStorageToday,
-  mysqlStorageFlood,
+  mysqlStorageCpu,
+  ...MYSQL_FLOOD_BENCHMARKS,
   ...PEER_BENCHMARKS,
   ...CASSANDRA_BENCHMARKS,
 ];

@@ -12,6 +12,7 @@ import type { MysqlAccess } from '../../app/box/plan/role-settings.ts';
 import { planBox, type Role } from '../../app/box/plan/roles.ts';
 import { forkRole } from '../../app/box/processes/role-process.ts';
 import { buildRelease } from '../../cli/release/build.ts';
+import type { NodeRuntime } from '../rigs/unit-file.ts';
 import { waitWhile } from '../waiting.ts';
 import { buildCheckout } from './base-checkout.ts';
 import { COMPILE_CACHE, type ManagedProcess, manageProcess, pinToCore } from './processes.ts';
@@ -41,6 +42,8 @@ interface ServicesOptions {
   readonly core?: number | undefined;
   /** A module to preload into each service, relative to the project root. */
   readonly preload?: string;
+  /** Replaces the Node flags and adds the variables of each service. @default those of `npm start` */
+  readonly runtime?: NodeRuntime | undefined;
   /** The checkout whose services run. @default the working tree */
   readonly checkout?: string | undefined;
 }
@@ -86,14 +89,15 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
       : buildCheckout(options.checkout);
   const plan = planBox(config, { ports, data: dataFolder, release, cassandra: ring, mysql: options.mysql });
   // The services' temporary files are deleted with the benchmark's directory.
-  const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE };
+  const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE, ...options.runtime?.environment };
   const started = plan.roles
     .filter(({ name }) => roles.includes(name))
     .map((role) => {
       const program = join(release, `${role.name}.js`);
       const merged = Object.entries<string | undefined>({ ...commonSettings, ...role.settings, ...changes });
       const settings = Object.fromEntries(merged.filter((entry): entry is [string, string] => entry[1] !== undefined));
-      const nodeFlags = preload === undefined ? role.nodeFlags : [...role.nodeFlags, `--import=${preload}`];
+      const nodeFlags = [...(options.runtime ?? role).nodeFlags];
+      if (preload !== undefined) nodeFlags.push(`--import=${preload}`);
       const start = (output: number) => forkRole({ program, settings, nodeFlags, output });
       return { ...role, managed: manageProcess(bench, role.name, start) };
     });

@@ -11,8 +11,8 @@ export function serviceNames(): readonly string[] {
 }
 
 /** @returns the values of each setting, in file order. */
-export function readUnit(name: string): ReadonlyMap<string, readonly string[]> {
-  const settings = readFileSync(join(UNITS_FOLDER, name), 'utf8')
+export function readUnit(name: string, checkout = '.'): ReadonlyMap<string, readonly string[]> {
+  const settings = readFileSync(join(checkout, UNITS_FOLDER, name), 'utf8')
     .split('\n')
     .filter((line) => /^\w+=/.test(line))
     .map((line) => ({ setting: line.slice(0, line.indexOf('=')), value: line.slice(line.indexOf('=') + 1) }));
@@ -22,4 +22,20 @@ export function readUnit(name: string): ReadonlyMap<string, readonly string[]> {
       found.map(({ value }) => value),
     ]),
   );
+}
+
+/** How a unit starts Node, apart from the settings in its environment file. */
+export interface NodeRuntime {
+  readonly nodeFlags: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** Reads the unit of a service whose `ExecStart` and `Environment` lines have no quotes. */
+export function readNodeRuntime(service: string, checkout?: string): NodeRuntime {
+  const unit = readUnit(`picl-idp-${service}.service`, checkout);
+  const wordsOf = (setting: string) => (unit.get(setting) ?? []).flatMap((line) => line.split(' '));
+  return {
+    nodeFlags: wordsOf('ExecStart').filter((word) => word.startsWith('--')),
+    environment: Object.fromEntries(wordsOf('Environment').map((assignment) => assignment.split('='))),
+  };
 }

@@ -7,6 +7,7 @@ import { signingSecretSchema } from '../../../app/domain/assignments/signing-sec
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import type { MysqlSettings } from '../../../app/storage/mysql/connect.ts';
 import { fillRecords } from '../../loadtest/fill-records.ts';
+import { type NodeRuntime, readNodeRuntime } from '../../rigs/unit-file.ts';
 import { LOOP_DELAY_MODULE } from '../read-loop-delay.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
@@ -32,6 +33,8 @@ interface StorageOptions {
   readonly settings?: Readonly<Record<string, string>>;
   /** An empty database from `createDatabase`. @default SQLite */
   readonly mysql?: MysqlSettings | undefined;
+  /** @default on MySQL, that of the checkout's systemd unit; on SQLite, that of `npm start` */
+  readonly runtime?: NodeRuntime | undefined;
   /** The checkout whose service runs. @default the working tree */
   readonly checkout?: string | undefined;
 }
@@ -39,7 +42,7 @@ interface StorageOptions {
 /** Starts a storage service with seeded users, numbered from 1. */
 export async function startStorage(
   bench: Workbench,
-  { users, recordsEach, fill, reportsDelay = false, settings, mysql, checkout }: StorageOptions,
+  { users, recordsEach, fill, reportsDelay = false, settings, mysql, runtime, checkout }: StorageOptions,
 ): Promise<StorageUnderTest> {
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
@@ -50,6 +53,7 @@ export async function startStorage(
     roles: ['syncstorage'],
     folder,
     checkout,
+    runtime: runtime ?? (mysql && readNodeRuntime('syncstorage', checkout)),
     changes: { ...(mysql && serviceSettings(mysql)), ...settings },
     ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
   });
@@ -66,8 +70,5 @@ function serviceSettings({ MYSQL_URL, MYSQL_ROLE_SECRET }: MysqlSettings) {
     SYNCSTORAGE_SQLITE_FILE: undefined,
     SYNCSTORAGE_MYSQL_URL: MYSQL_URL,
     SYNCSTORAGE_MYSQL_ROLE_SECRET: MYSQL_ROLE_SECRET,
-    // As in picl-idp-syncstorage.service.
-    MALLOC_MMAP_THRESHOLD_: '2097152',
-    MALLOC_TRIM_THRESHOLD_: '4194304',
   };
 }

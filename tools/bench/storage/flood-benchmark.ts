@@ -6,6 +6,7 @@
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
+import type { NodeRuntime } from '../../rigs/unit-file.ts';
 import type { Benchmark } from '../benchmark.ts';
 import type { Workbench } from '../workbench.ts';
 import { send, sendOk } from './client.ts';
@@ -17,33 +18,49 @@ const BYSTANDER_UID = 1000;
 const PAYLOAD_BYTES = 2_600_000;
 const SETTLE_MS = 2000;
 
+/** What docs/reference/storage-mysql.md advises for an instance with little memory. */
+const SMALL_RUNTIME: NodeRuntime = {
+  nodeFlags: ['--max-semi-space-size=2'],
+  environment: { MALLOC_ARENA_MAX: '2', MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '4194304' },
+};
+
+interface FloodOptions {
+  readonly name: string;
+  readonly targetMb: number;
+  readonly onMysql: boolean;
+  readonly runtime?: NodeRuntime;
+}
+
 /**
  * Runs the loads in order and leaves their connections open, so that the effects add up. After each load, an upload by
  * an unrelated user must still succeed.
  */
-const floodBenchmark = ({ onMysql }: { onMysql: boolean }): Benchmark => ({
-  name: onMysql ? 'mysql.storage.flood' : 'storage.flood',
-  targetRatio: 200,
+const floodBenchmark = ({ name, targetMb, onMysql, runtime }: FloodOptions): Benchmark => ({
+  name,
+  targetRatio: targetMb,
   lowerIsBetter: true,
   run: async (bench) => {
     const mysql = onMysql ? await createDatabase(bench) : undefined;
-    const service = await startStorage(bench, { users: 1, recordsEach: 1, mysql });
+    const service = await startStorage(bench, { users: 1, recordsEach: 1, mysql, runtime });
     const { pid } = service.services.process('syncstorage');
     const details = [`at the start: ${await readPeakMemory(pid)} MB`];
-    for (const [name, load] of Object.entries(createLoads(bench, service))) {
-      bench.progress(name);
+    for (const [description, load] of Object.entries(createLoads(bench, service))) {
+      bench.progress(description);
       await load();
       await wait(bench.ms(SETTLE_MS));
       await sendOk(service, { uid: BYSTANDER_UID, method: 'POST', path: '/storage/tabs', body: largeUploadBody('a') });
-      details.push(`after ${name}: ${await readPeakMemory(pid)} MB`);
+      details.push(`after ${description}: ${await readPeakMemory(pid)} MB`);
     }
     const value = await readPeakMemory(pid);
     return { value, baseline: 1, ratio: value, unit: 'MB', details };
   },
 });
 
-export const storageFlood = floodBenchmark({ onMysql: false });
-export const mysqlStorageFlood = floodBenchmark({ onMysql: true });
+export const storageFlood = floodBenchmark({ name: 'storage.flood', targetMb: 200, onMysql: false });
+export const MYSQL_FLOOD_BENCHMARKS: readonly Benchmark[] = [
+  floodBenchmark({ name: 'mysql.storage.flood', targetMb: 200, onMysql: true, runtime: SMALL_RUNTIME }),
+  floodBenchmark({ name: 'mysql.storage.flood.unit', targetMb: 512, onMysql: true }),
+];
 
 const largeUploadBody = (id: string) => JSON.stringify([{ id, payload: 'x'.repeat(PAYLOAD_BYTES) }]);
 

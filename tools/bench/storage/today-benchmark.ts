@@ -10,9 +10,11 @@ import type { StorageEndpoint } from './endpoint.ts';
 import { startStorage } from './environment.ts';
 import { createDatabase, startServer } from './mysql-database.ts';
 import { prepareMix, STORAGE_KINDS } from './today-mix.ts';
-import { CONNECTIONS, USERS, userIds } from './workloads.ts';
+import { BUSY_CONNECTIONS, CONNECTIONS, measureLoad, USERS, userIds } from './workloads.ts';
 
 const SAMPLE_MS = 1500;
+/** Long enough for several collections of a large heap. */
+const BUSY_SAMPLE_MS = 3000;
 /** InnoDB purges old row versions after an upload has returned. */
 const SETTLE_MS = 300;
 /** On two shared cores, V8 is still compiling the service after ten seconds of load. */
@@ -35,6 +37,42 @@ export const mysqlStorageToday: Benchmark = {
     return { ...result, unit: 'ms CPU', details: [`ours: ${ours.summary()}`, `baseline: ${base.summary()}`] };
   },
 };
+
+/** Measures the service alone, on the whole mix. Each release runs with the settings of its own systemd unit. */
+export const mysqlStorageCpu: Benchmark = {
+  name: 'mysql.storage.cpu',
+  targetRatio: 0.8,
+  lowerIsBetter: true,
+  missing: missingBaseCheckout,
+  run: async (bench) => {
+    const measureBaseline = await startBusy(bench, readBaseCheckout());
+    const measure = await startBusy(bench);
+    return { ...(await compareWithBaseline(bench, { measureBaseline, measure })), unit: 'µs of CPU' };
+  },
+};
+
+/** @returns a function that measures the service's CPU time per request, in µs */
+async function startBusy(bench: Workbench, checkout?: string): Promise<() => Promise<number>> {
+  // With this many users, simultaneous requests are rarely of the same one.
+  const users = bench.count(10 * BUSY_CONNECTIONS);
+  const storage = await startStorage(bench, { users, recordsEach: 100, mysql: await createDatabase(bench), checkout });
+  const { pid } = storage.services.process('syncstorage');
+  const sign = await prepareMix(storage, userIds(users));
+  const ready = sign(callersOf(users));
+  const load = { url: storage.url, method: 'GET', ready, connections: BUSY_CONNECTIONS } as const;
+  const measure = async (sampleMs = BUSY_SAMPLE_MS) => {
+    const beforeMs = await readCpuMs(pid);
+    const { answered } = await measureLoad(bench, { ...load, sampleMs });
+    return (1000 * ((await readCpuMs(pid)) - beforeMs)) / answered;
+  };
+  await measure(WARM_UP_PASSES * BUSY_SAMPLE_MS);
+  return measure;
+}
+
+/** Consecutive requests are of different users, as on a real server. */
+function callersOf(users: number): number[] {
+  return Array.from({ length: REQUESTS_EACH }, () => userIds(users)).flat();
+}
 
 async function startMeasured(bench: Workbench, checkout?: string) {
   const users = bench.count(USERS);
@@ -76,8 +114,7 @@ async function startMeasured(bench: Workbench, checkout?: string) {
 /** Returns the uploads and the reads as two loads, each in the proportions of the mix. */
 async function planLoads(storage: StorageEndpoint, users: number) {
   const sign = await prepareMix(storage, userIds(users));
-  // Consecutive requests are of different users, as on a real server.
-  const callers = Array.from({ length: REQUESTS_EACH }, () => userIds(users)).flat();
+  const callers = callersOf(users);
   const total = STORAGE_KINDS.reduce((sum, [, { perDeviceDay }]) => sum + perDeviceDay, 0);
   return (['POST', 'GET'] as const).map((method) => {
     const kinds = STORAGE_KINDS.filter(([, { writes = false }]) => writes === (method === 'POST'));

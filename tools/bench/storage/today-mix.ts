@@ -32,7 +32,7 @@ const REQUESTS: Readonly<Record<string, (uid: number, newer: number) => readonly
 
 /**
  * Uploads what the mix replaces and downloads, so that every round does the same work.
- * @returns a function that signs one request for each of the given users
+ * @returns a function that signs one request for each of the given users, with the kinds in random order
  */
 export async function prepareMix(storage: StorageEndpoint, uids: readonly number[]) {
   // Downloads return the following uploads, and no earlier record.
@@ -45,12 +45,19 @@ export async function prepareMix(storage: StorageEndpoint, uids: readonly number
     const cycle = kinds.flatMap(([name, { perDeviceDay }]) =>
       Array<string>(Math.round(perDeviceDay / REQUESTS_PER_ENTRY)).fill(name),
     );
+    const names = shuffle(callers.map((_, index) => cycle[index % cycle.length]));
     return callers.map((uid, index) => {
-      const [path = '', body] = REQUESTS[cycle[index % cycle.length] ?? '']?.(uid, newer) ?? [];
+      const [path = '', body] = REQUESTS[names[index] ?? '']?.(uid, newer) ?? [];
       const method = body === undefined ? 'GET' : 'POST';
       return { ...storage.request(method, uid, path, body), method };
     });
   };
+}
+
+/** Requests of one kind that arrive together share statements, which a real server's requests do far less often. */
+function shuffle<Item>(items: readonly Item[]): Item[] {
+  const ranked = items.map((item) => ({ item, rank: Math.random() }));
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
 }
 
 /** @throws unless the server returns tabs and history that the mix has uploaded after `seconds` */

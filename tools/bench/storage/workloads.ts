@@ -3,7 +3,7 @@
 import { generateRecords } from '../../loadtest/sample-records.ts';
 import { type BenchResult, compareWithBaseline } from '../benchmark.ts';
 import { type CpuMeter, createCpuMeter } from '../cpu-time.ts';
-import type { PresignedRequest } from '../generator.ts';
+import type { LoadReport, PresignedRequest } from '../generator.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, startGenerator } from '../workers.ts';
 import type { StorageEndpoint } from './endpoint.ts';
@@ -15,6 +15,8 @@ export const BATCH_RECORDS = 100;
 /** The size of a typical incremental upload, after visiting a few pages. */
 export const INCREMENTAL_RECORDS = 10;
 export const CONNECTIONS = 10;
+/** Enough to keep a server busy while some of its requests wait for the database. */
+export const BUSY_CONNECTIONS = 64;
 export const SAMPLE_MS = 700;
 
 export interface Workload {
@@ -66,11 +68,16 @@ export async function compareWorkload(
 }
 
 /** @returns responses per second */
-export async function measureRate(
+export async function measureRate(bench: Workbench, workload: Workload, meter?: CpuMeter): Promise<number> {
+  return (await measureLoad(bench, workload, meter)).perSecond;
+}
+
+/** @throws unless every response was 200 */
+export async function measureLoad(
   bench: Workbench,
   { url, method, ready: signedRequests, sampleMs = SAMPLE_MS, connections = CONNECTIONS }: Workload,
   meter?: CpuMeter,
-): Promise<number> {
+): Promise<LoadReport> {
   const generator = bench.shared(startGenerator);
   const load = {
     url,
@@ -81,7 +88,9 @@ export async function measureRate(
     connections,
     ms: bench.ms(sampleMs),
   };
-  return checkedRate(await (meter === undefined ? generator.run(load) : meter.during(() => generator.run(load))));
+  const report = await (meter === undefined ? generator.run(load) : meter.during(() => generator.run(load)));
+  checkedRate(report);
+  return report;
 }
 
 /** Sends each upload of `uploadWorkload` once, so that all measured uploads replace records instead of adding them. */
