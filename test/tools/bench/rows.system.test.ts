@@ -1,8 +1,11 @@
 /** Smoke-tests every benchmark that does not need Cassandra, so that rarely run benchmarks keep working. */
 
+import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { sql } from 'kysely';
 import { BENCHMARKS, CASSANDRA_BENCHMARKS, PEER_BENCHMARKS } from '../../../tools/bench/all-benchmarks.ts';
@@ -55,10 +58,15 @@ test(
       const { issuer, startServer } = await openTokenEnvironment(bench, privateKey);
       // With a separate OAuth server, our token server accepts any issuer, as syncstorage-rs does.
       const tokenPeer = await startServer({ changes: { TOKENSERVER_OAUTH_URL: `http://${issuer.host}/oauth` } });
+      const relay = spawn(process.execPath, ['tools/bench/mysql/delay-relay.ts', '0', new URL(mysql.url).port]);
+      bench.addCleanup(async () => void relay.kill());
+      const [relayPort] = await once(createInterface(relay.stdout), 'line');
       const peerNames = PEER_BENCHMARKS.map(({ name }) => name);
       const reports = await runBriefly(peerNames, {
         BENCH_PEER_URL: peer.url,
         BENCH_PEER_SECRET: `file:${secretFile}`,
+        BENCH_PEER_DELAYED_URL: peer.url,
+        BENCH_PEER_DELAYED_MYSQL_URL: Object.assign(new URL(mysql.url), { port: relayPort }).href,
         BENCH_PEER_TOKEN_URL: tokenPeer.url,
         BENCH_PEER_TOKEN_KEY: `file:${keyFile}`,
         BENCH_PEER_MYSQL_URL: mysql.url,

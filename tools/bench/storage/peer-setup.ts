@@ -16,12 +16,17 @@ import { createDatabase } from './mysql-database.ts';
 /** Long enough for a slow server to complete several uploads on each connection. */
 export const PEER_SAMPLE_MS = 2000;
 
-const peerUrl = text('http://HOST:PORT, with a port other than 80', (value) =>
-  /^http:\/\/[\w.-]+:(?!80$)\d+$/.test(value),
-);
+const isPeerUrl = (value: string) => /^http:\/\/[\w.-]+:(?!80$)\d+$/.test(value);
+const peerUrl = text('http://HOST:PORT, with a port other than 80', isPeerUrl);
+/** Processes that share a database and a secret, and differ in their settings. */
+const peerUrls = text('http://HOST:PORT, with a port other than 80, or several separated by commas', (value) =>
+  splitList(value).every(isPeerUrl),
+).transform(splitList);
 
 const SETTINGS = z.strictObject({
-  BENCH_PEER_URL: peerUrl,
+  BENCH_PEER_URL: peerUrls,
+  BENCH_PEER_DELAYED_URL: peerUrls.optional(),
+  BENCH_PEER_DELAYED_MYSQL_URL: mysqlUrl.optional(),
   BENCH_PEER_TOKEN_URL: peerUrl.optional(),
   BENCH_PEER_TOKEN_KEY: secretReference.optional(),
   BENCH_PEER_SECRET: secretReference,
@@ -29,10 +34,12 @@ const SETTINGS = z.strictObject({
   BENCH_PEER_MYSQL_SECRET: secretReference,
 });
 
-export function missingPeer(): readonly string[] {
-  return process.env['BENCH_PEER_URL']
-    ? []
-    : ['a syncstorage-rs at BENCH_PEER_URL (see docs/development/peer-benchmarks.md)'];
+function splitList(value: string): [string, ...string[]] {
+  return value.split(',').map((item) => item.trim()) as [string, ...string[]];
+}
+
+export function missingPeer(variable = 'BENCH_PEER_URL'): readonly string[] {
+  return process.env[variable] ? [] : [`a syncstorage-rs at ${variable} (see docs/development/peer-benchmarks.md)`];
 }
 
 export async function readPeerSettings() {
@@ -41,18 +48,27 @@ export async function readPeerSettings() {
   return { settings, mysqlAdmin: { url: settings.BENCH_PEER_MYSQL_URL, login } };
 }
 
-export async function fillPeer(bench: Workbench, population: SampleUsers): Promise<StorageEndpoint> {
+/** The first peer of `BENCH_PEER_URL`. */
+interface FilledPeer extends StorageEndpoint {
+  /** Returns the same users' endpoint at another peer. */
+  at(url: string): StorageEndpoint;
+}
+
+export async function fillPeer(bench: Workbench, population: SampleUsers): Promise<FilledPeer> {
   const { settings } = await readPeerSettings();
   const secret = (await readSecret(settings.BENCH_PEER_SECRET)).trim();
   // The peer keeps the users of earlier runs. Its uids are signed 32-bit integers.
-  const peer = createEndpoint(settings.BENCH_PEER_URL, secret, randomInt(2 ** 30, 2 ** 31 - 2 ** 20));
+  const uidOffset = randomInt(2 ** 30, 2 ** 31 - 2 ** 20);
+  const at = (url: string) => createEndpoint(url, secret, uidOffset);
+  const peer = at(settings.BENCH_PEER_URL[0]);
   bench.progress(`filling: ${population.users} users`);
   await uploadUsers(peer, population);
-  return peer;
+  return { ...peer, at };
 }
 
-/** Starts our service on the peer's MySQL server. */
-export async function startOnPeerMysql(bench: Workbench, population: SampleUsers) {
-  const mysql = await createDatabase(bench, (await readPeerSettings()).mysqlAdmin);
+/** Starts our service on the peer's MySQL server. @param url another address of that server */
+export async function startOnPeerMysql(bench: Workbench, population: SampleUsers, url?: string) {
+  const { mysqlAdmin } = await readPeerSettings();
+  const mysql = await createDatabase(bench, { ...mysqlAdmin, url: url ?? mysqlAdmin.url });
   return startStorage(bench, { ...population, mysql });
 }

@@ -11,15 +11,18 @@ import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { MYSQL_QUOTA_MIB } from '../../../app/services/syncstorage/limits.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import type { SampleUsers } from '../../loadtest/fill-records.ts';
-import { type Benchmark, type BenchResult, compareWithBaseline } from '../benchmark.ts';
+import { median } from '../../loadtest/median.ts';
+import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
 import { startRelease } from '../box/start.ts';
+import type { LoadReport } from '../generator.ts';
 import { measureTreeRss } from '../memory.ts';
 import type { Workbench } from '../workbench.ts';
 import { createEndpoint, type StorageEndpoint } from './endpoint.ts';
 import { uploadUsers } from './fill-records.ts';
+import type { MysqlAdmin } from './mysql-database.ts';
 import { fillPeer, missingPeer, PEER_SAMPLE_MS, readPeerSettings, startOnPeerMysql } from './peer-setup.ts';
 import { assertUploadedSince, prepareMix } from './today-mix.ts';
-import { CONNECTIONS, measureRate, userIds } from './workloads.ts';
+import { BUSY_CONNECTIONS, CONNECTIONS, measureLoad, userIds } from './workloads.ts';
 
 const RECORDS_PER_USER = 100;
 /** The payloads alone. Tables and indexes are about twice as large. */
@@ -30,27 +33,46 @@ const REQUESTS_PER_ROUND = 5000;
 /** A prime, so that consecutive requests are of users whose rows are far apart. */
 const USER_STRIDE = 7919;
 const WARM_UP_PASSES = 8;
+const ROUND_TRIP_SAMPLES = 500;
 
 /** A server with the users' data. */
 interface PreparedServer {
   readonly server: StorageEndpoint;
-  /** @returns responses per second */
-  measure(connections: number): Promise<number>;
+  measure(connections: number): Promise<LoadReport>;
 }
 
-const peerToday: Benchmark = {
-  name: 'peer.today',
-  targetRatio: 2,
-  missing: missingPeer,
-  run: (bench) => compareMix(bench, prepareOnMysql, CONNECTIONS),
-};
+interface Comparison {
+  readonly ours: PreparedServer;
+  /** The fastest one is the baseline. */
+  readonly peers: readonly PreparedServer[];
+  readonly connections: number;
+}
 
-/** With one connection, no requests share a statement. */
-const peerTodaySingle: Benchmark = {
-  name: 'peer.today.single',
-  targetRatio: 1,
+const onMysql = (name: string, targetRatio: number, connections: number): Benchmark => ({
+  name,
+  targetRatio,
   missing: missingPeer,
-  run: (bench) => compareMix(bench, prepareOnMysql, 1),
+  run: async (bench) => {
+    const peers = await bench.shared(preparePeers);
+    return compareMix(bench, { peers, ours: await bench.shared(prepareOnMysql), connections });
+  },
+});
+
+/** Both sides reach MySQL through `delay-relay.ts`, as if it were in another zone. */
+const peerTodayDelayed: Benchmark = {
+  name: 'peer.today.delayed',
+  targetRatio: 2.5,
+  missing: () => missingPeer('BENCH_PEER_DELAYED_URL'),
+  run: async (bench) => {
+    const { settings, mysqlAdmin } = await readPeerSettings();
+    const { BENCH_PEER_DELAYED_URL: peerUrls = [], BENCH_PEER_DELAYED_MYSQL_URL: relayUrl } = settings;
+    if (relayUrl === undefined) throw new Error('BENCH_PEER_DELAYED_MYSQL_URL: required with BENCH_PEER_DELAYED_URL');
+    const delayMs = (await measureRoundTrip({ ...mysqlAdmin, url: relayUrl })) - (await measureRoundTrip(mysqlAdmin));
+    const peers = await preparePeers(bench, peerUrls);
+    const ours = await prepareServer(bench, await startOnPeerMysql(bench, await planUsers(bench), relayUrl));
+    const result = await compareMix(bench, { peers, ours, connections: BUSY_CONNECTIONS });
+    return { ...result, details: [...result.details, `without load, the relay adds ${delayMs.toFixed(2)} ms`] };
+  },
 };
 
 /** What a self-hoster would run of each: our whole server on SQLite, and syncstorage-rs with MySQL. */
@@ -59,66 +81,109 @@ const peerBox: Benchmark = {
   targetRatio: 2,
   missing: missingPeer,
   run: async (bench) => {
-    const result = await compareMix(bench, prepareBox, CONNECTIONS);
-    const ours = await bench.shared(prepareBox);
+    const peers = await bench.shared(preparePeers);
+    const ours = await prepareServer(bench, await startBox(bench, await planUsers(bench)));
+    const result = await compareMix(bench, { peers, ours, connections: CONNECTIONS });
     const { settings } = await readPeerSettings();
-    const peerMemory = await describeMemoryAt(settings.BENCH_PEER_URL);
+    const peerMemory = await describeMemoryAt(settings.BENCH_PEER_URL[0]);
     const mysqlMemory = await describeMemoryAt(settings.BENCH_PEER_MYSQL_URL);
     const memory = `RSS afterwards: ours ${await describeMemoryAt(ours.server.url)}, the peer ${peerMemory}, its MySQL ${mysqlMemory}`;
-    return { ...result, details: [...(result.details ?? []), memory] };
+    return { ...result, details: [...result.details, memory] };
   },
 };
 
-export const PEER_TODAY_BENCHMARKS: readonly Benchmark[] = [peerToday, peerTodaySingle, peerBox];
+export const PEER_TODAY_BENCHMARKS: readonly Benchmark[] = [
+  onMysql('peer.today', 2, CONNECTIONS),
+  // With one connection, no requests share a statement.
+  onMysql('peer.today.single', 1, 1),
+  onMysql('peer.today.busy', 2, BUSY_CONNECTIONS),
+  peerTodayDelayed,
+  peerBox,
+];
 
-const preparePeer = (bench: Workbench) => prepareServer(bench, fillPeer);
-const prepareOnMysql = (bench: Workbench) => prepareServer(bench, startOnPeerMysql);
-const prepareBox = (bench: Workbench) => prepareServer(bench, startBox);
+async function compareMix(bench: Workbench, { ours, peers, connections }: Comparison) {
+  const warmed = [];
+  for (const prepared of peers) warmed.push({ prepared, rate: await warmUp(bench, prepared, connections) });
+  const peer = warmed.reduce((best, other) => (other.rate > best.rate ? other : best)).prepared;
+  await warmUp(bench, ours, connections);
 
-async function compareMix(
-  bench: Workbench,
-  prepareOurs: (bench: Workbench) => Promise<PreparedServer>,
-  connections: number,
-): Promise<BenchResult> {
-  const peer = await bench.shared(preparePeer);
-  const ours = await bench.shared(prepareOurs);
-  for (const { measure } of [peer, ours])
-    for (let pass = 0; pass < (bench.isBrief ? 1 : WARM_UP_PASSES); pass += 1) await measure(connections);
   const startedAt = Date.now() / 1000;
+  const p99s = { ours: [] as number[], peer: [] as number[] };
+  const measureRate = async ({ measure }: PreparedServer, latencies: number[]) => {
+    const { perSecond, p99 } = await measure(connections);
+    latencies.push(p99);
+    return perSecond;
+  };
   const result = await compareWithBaseline(bench, {
-    measureBaseline: () => peer.measure(connections),
-    measure: () => ours.measure(connections),
+    measureBaseline: () => measureRate(peer, p99s.peer),
+    measure: () => measureRate(ours, p99s.ours),
   });
   if (!bench.isBrief) for (const { server } of [ours, peer]) await assertUploadedSince(server, startedAt);
-  const { users, poolBytes } = await countUsers(bench);
-  return {
-    ...result,
-    unit: 'requests/s',
-    details: [`${users} users, and a buffer pool of ${poolBytes / 2 ** 20} MiB`],
-  };
+
+  const { users, poolBytes } = await planUsers(bench);
+  const peerRates = warmed.map(({ prepared, rate }) => `${rate.toFixed(0)} at ${prepared.server.url}`);
+  const details = [
+    `p99: ours ${median(p99s.ours).toFixed(0)} ms, the peer ${median(p99s.peer).toFixed(0)} ms`,
+    `the peer's requests/s while warming up: ${peerRates.join(', ')}`,
+    `${users} users, and a buffer pool of ${poolBytes / 2 ** 20} MiB`,
+  ];
+  return { ...result, unit: 'requests/s', details };
 }
 
-async function prepareServer(
-  bench: Workbench,
-  start: (bench: Workbench, population: SampleUsers) => Promise<StorageEndpoint>,
-): Promise<PreparedServer> {
-  const { users } = await countUsers(bench);
-  const server = await start(bench, { users, recordsEach: bench.count(RECORDS_PER_USER) });
+/** @returns the median of the passes' responses per second */
+async function warmUp(bench: Workbench, { measure }: PreparedServer, connections: number): Promise<number> {
+  const rates: number[] = [];
+  for (let pass = 0; pass < (bench.isBrief ? 1 : WARM_UP_PASSES); pass += 1)
+    rates.push((await measure(connections)).perSecond);
+  return median(rates);
+}
+
+/** @param urls by default, those of `BENCH_PEER_URL` */
+async function preparePeers(bench: Workbench, urls?: readonly string[]): Promise<PreparedServer[]> {
+  const filled = await fillPeer(bench, await planUsers(bench));
+  const peers: PreparedServer[] = [];
+  for (const url of urls ?? (await readPeerSettings()).settings.BENCH_PEER_URL)
+    peers.push(await prepareServer(bench, filled.at(url)));
+  return peers;
+}
+
+async function prepareOnMysql(bench: Workbench): Promise<PreparedServer> {
+  return prepareServer(bench, await startOnPeerMysql(bench, await planUsers(bench)));
+}
+
+async function prepareServer(bench: Workbench, server: StorageEndpoint): Promise<PreparedServer> {
+  const { users } = await planUsers(bench);
   const sign = await prepareMix(server, userIds(users));
   const measure = (connections: number) => {
     // Requests cycle through all users, so that few find their pages in the buffer pool.
     const first = randomInt(users);
     const length = Math.max(users, REQUESTS_PER_ROUND);
     const ready = sign(Array.from({ length }, (_, index) => 1 + ((first + index * USER_STRIDE) % users)));
-    return measureRate(bench, { url: server.url, method: 'GET', ready, sampleMs: PEER_SAMPLE_MS, connections });
+    return measureLoad(bench, { url: server.url, method: 'GET', ready, sampleMs: PEER_SAMPLE_MS, connections });
   };
   return { server, measure };
 }
 
-async function countUsers(bench: Workbench): Promise<{ users: number; poolBytes: number }> {
+/** @returns the median duration of a trivial statement, in ms */
+async function measureRoundTrip({ url, login }: MysqlAdmin): Promise<number> {
+  const { database, close } = connectAsOperator(url, login);
+  const durations: number[] = [];
+  try {
+    while (durations.length < ROUND_TRIP_SAMPLES) {
+      const startedAt = performance.now();
+      await sql`select 1`.execute(database);
+      durations.push(performance.now() - startedAt);
+    }
+  } finally {
+    await close();
+  }
+  return median(durations);
+}
+
+async function planUsers(bench: Workbench): Promise<SampleUsers & { readonly poolBytes: number }> {
   const poolBytes = await readBufferPoolBytes();
   const users = bench.isBrief ? 2 * CONNECTIONS : Math.ceil((DATA_PER_POOL_BYTE * poolBytes) / BYTES_PER_USER);
-  return { users, poolBytes };
+  return { users, recordsEach: bench.count(RECORDS_PER_USER), poolBytes };
 }
 
 async function startBox(bench: Workbench, population: SampleUsers): Promise<StorageEndpoint> {

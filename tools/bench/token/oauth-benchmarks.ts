@@ -4,7 +4,7 @@ import { createPrivateKey } from 'node:crypto';
 import { readSecret } from '../../../app/platform/secrets.ts';
 import type { Benchmark, BenchResult } from '../benchmark.ts';
 import type { PresignedRequest } from '../generator.ts';
-import { readPeerSettings } from '../storage/peer-setup.ts';
+import { missingPeer, readPeerSettings } from '../storage/peer-setup.ts';
 import { compareWorkload, measureRate } from '../storage/workloads.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, startGenerator, startMinimalTokenServer } from '../workers.ts';
@@ -29,10 +29,7 @@ export const tokenOAuth: Benchmark = {
 export const peerToken: Benchmark = {
   name: 'peer.token',
   targetRatio: 1.2,
-  missing: () =>
-    process.env['BENCH_PEER_TOKEN_URL']
-      ? []
-      : ['a syncstorage-rs at BENCH_PEER_TOKEN_URL (see docs/development/peer-benchmarks.md)'],
+  missing: () => missingPeer('BENCH_PEER_TOKEN_URL'),
   run: async (bench) => {
     const { settings, mysqlAdmin } = await readPeerSettings();
     const { BENCH_PEER_TOKEN_URL: otherUrl = '', BENCH_PEER_TOKEN_KEY: keyReference } = settings;
