@@ -3,8 +3,8 @@
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { EXIT_FAILURE, EXIT_OK } from '../app/cli/options.ts';
-import { explain } from '../app/platform/explain.ts';
+import { EXIT_FAILURE, EXIT_OK } from '../app/platform/terminal/output.ts';
+import { explain } from '../app/platform/text/explain.ts';
 import { requireAccount, WrongAccount } from './aws/account.ts';
 import { DeployRefused } from './deploy/context.ts';
 import { findStacks, requireNamedRegions, requireTags, searchOtherRegions } from './deploy/environment-stacks.ts';

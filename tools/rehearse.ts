@@ -4,8 +4,9 @@
  */
 
 import { Argument, Command, InvalidArgumentError } from 'commander';
-import { EXIT_FAILURE, jsonOption } from '../app/cli/options.ts';
-import { explain } from '../app/platform/explain.ts';
+import { jsonOption } from '../app/cli/options.ts';
+import { EXIT_FAILURE } from '../app/platform/terminal/output.ts';
+import { explain } from '../app/platform/text/explain.ts';
 import { assemblyOption } from '../cli/project/options.ts';
 import { sendConsoleRequest } from './rehearse/console/client.ts';
 import { execInRehearsal, followLogs } from './rehearse/console/enter.ts';

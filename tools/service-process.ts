@@ -1,8 +1,8 @@
 /** Starts, awaits and stops the service processes of tests and benchmarks. */
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { terminateProcess } from '../app/platform/child.ts';
-import { poll, systemClock } from '../app/platform/waiting.ts';
+import { poll, systemClock } from '../app/platform/concurrency/waiting.ts';
+import { terminateProcess } from '../app/platform/process/child.ts';
 import { ISOLATING_VARIABLES } from './test-environment.ts';
 
 const POLL_INTERVAL_MS = 50;

@@ -1,7 +1,7 @@
 /** The environment variables of all tests. Of the caller's shell, they get only what is listed here. */
 
 import { devNull } from 'node:os';
-import { proxyVariables } from '../app/platform/proxy-variables.ts';
+import { proxyVariables } from '../app/platform/http/proxy-variables.ts';
 
 const INHERITED = [
   // The user, and where this host keeps programs and files.

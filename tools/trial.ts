@@ -4,8 +4,9 @@
  */
 
 import { Command } from 'commander';
-import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/cli/options.ts';
-import { explain } from '../app/platform/explain.ts';
+import { jsonOption } from '../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK } from '../app/platform/terminal/output.ts';
+import { explain } from '../app/platform/text/explain.ts';
 import { assemblyOption, type TemplatesOptions } from '../cli/project/options.ts';
 import { accountAndRegionOf, isReleaseStack, readAssembly, stacksOf } from '../cli/topology/assembly.ts';
 import { loadEnvironment } from '../regions/environments.ts';

@@ -1,7 +1,7 @@
 /** Waiting on the system clock, for tests and their tools. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { poll, retry, systemClock } from '../app/platform/waiting.ts';
+import { poll, retry, systemClock } from '../app/platform/concurrency/waiting.ts';
 
 /** The default timeout only has to detect a hang, so it is far longer than a loaded host needs. */
 const TIMEOUT_MS = 60_000;

@@ -4,8 +4,8 @@
  */
 
 import { readFileSync } from 'node:fs';
-import type { Environment } from '../platform/config.ts';
-import type { Log } from '../platform/log.ts';
+import type { Log } from '../platform/log/log.ts';
+import type { Environment } from '../platform/settings/config.ts';
 import type { StorageHistory } from './data-folder/storage-history.ts';
 import { awaitRoles } from './health/readiness.ts';
 import { openOutput } from './logs/output.ts';

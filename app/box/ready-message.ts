@@ -4,10 +4,10 @@
  */
 
 import { join, resolve } from 'node:path';
-import { isLoopbackUrl } from '../platform/addresses.ts';
-import { accountPreferences } from '../platform/firefox-preferences.ts';
-import { logsFolder } from '../platform/log.ts';
-import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
+import { accountPreferences } from '../platform/firefox/firefox-preferences.ts';
+import { isLoopbackUrl } from '../platform/http/addresses.ts';
+import { logsFolder } from '../platform/log/log.ts';
+import { BOX_LOGS_FOLDER } from '../platform/log/log-segments.ts';
 import type { Admin } from './admin/start.ts';
 import type { BackupNotice } from './backups/status.ts';
 import { signUpPolicyOf } from './external-accounts/external-accounts.ts';

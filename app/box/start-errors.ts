@@ -1,9 +1,9 @@
 /** Maps a startup error of the box (the single-host deployment) to a message and an exit code. */
 
-import { ConfigError } from '../platform/config.ts';
-import { describeFileError, isFileError, isTemporaryFileError } from '../platform/file-errors.ts';
-import { EXIT_CONFIG } from '../platform/lifecycle.ts';
-import { SecretUnavailable } from '../platform/secrets.ts';
+import { describeFileError, isFileError, isTemporaryFileError } from '../platform/files/file-errors.ts';
+import { EXIT_CONFIG } from '../platform/process/lifecycle.ts';
+import { ConfigError } from '../platform/settings/config.ts';
+import { SecretUnavailable } from '../platform/settings/secrets.ts';
 import { SchemaRefused } from '../storage/cassandra/schema-version.ts';
 import { DatabaseIncomplete } from '../storage/completeness.ts';
 import { DatabaseUnwritable } from '../storage/sqlite-errors.ts';

@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Environment } from '../platform/config.ts';
+import { proxyVariables } from '../platform/http/proxy-variables.ts';
 import type { LogFields } from '../platform/log-fields.ts';
-import { proxyVariables } from '../platform/proxy-variables.ts';
+import type { Environment } from '../platform/settings/config.ts';
 import type { Admin } from './admin/start.ts';
 import { createBackupMonitor } from './backups/monitor.ts';
 import { openBackups } from './backups/open.ts';

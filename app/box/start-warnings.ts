@@ -3,10 +3,10 @@
  * clients.
  */
 
-import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/addresses.ts';
-import { describeUnusableCaFile } from '../platform/extra-ca.ts';
-import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platform/open-files-limit.ts';
-import { PUBLIC_CONNECTIONS_MAX } from '../platform/public-port.ts';
+import { isLoopback, isLoopbackUrl, localUrlHost } from '../platform/http/addresses.ts';
+import { describeUnusableCaFile } from '../platform/http/extra-ca.ts';
+import { PUBLIC_CONNECTIONS_MAX } from '../platform/http/public-port.ts';
+import { fitConnections, OPEN_FILES_NEEDED, readOpenFilesLimit } from '../platform/process/open-files-limit.ts';
 import type { StorageHistory } from './data-folder/storage-history.ts';
 import { LOOPBACK, listenHostOf, usesOwnPort } from './network/listening.ts';
 import { type BoxPorts, NO_PORT } from './network/ports.ts';

@@ -2,7 +2,8 @@
 
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { defaultDataFolder, jsonOption, type Output } from './options.ts';
+import type { Output } from '../platform/terminal/output.ts';
+import { defaultDataFolder, jsonOption } from './options.ts';
 
 interface ResetOptions {
   readonly data: string;

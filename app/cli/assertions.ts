@@ -45,7 +45,7 @@ async function printAssertions({ audience, key, count, known, flaw, hours }: Ass
   ] = await Promise.all([
     import('../domain/browserid/assertion-maker.ts'),
     import('../loadtest/sync-users.ts'),
-    import('../platform/secrets.ts'),
+    import('../platform/settings/secrets.ts'),
   ]);
   const issuerKey =
     key === undefined

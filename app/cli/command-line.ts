@@ -1,8 +1,8 @@
 /** Runs the `picl-idp` CLI with a given set of commands. */
 
 import { Command } from 'commander';
-import { explain } from '../platform/explain.ts';
-import { redactArguments } from '../platform/redact.ts';
+import { redactArguments } from '../platform/settings/redact.ts';
+import { explain } from '../platform/text/explain.ts';
 import { readVersion } from '../platform/version.ts';
 import { addGroupedCommands } from './command-groups.ts';
 
@@ -19,7 +19,7 @@ export async function runCommandLine(description: string, commands: readonly Com
   await program.parseAsync().catch(async (cause: unknown) => {
     // Imported lazily to keep `--help` fast.
     const { withFix } = await import('../storage/mysql/fixes.ts');
-    const { EXIT_CONFIG } = await import('../platform/lifecycle.ts');
+    const { EXIT_CONFIG } = await import('../platform/process/lifecycle.ts');
     const error = withFix(cause);
     console.error(`picl-idp: ${redactArguments(explain(error), process.argv.slice(2))}`);
     process.exitCode = error instanceof Error && PERMANENT_ERRORS.includes(error.name) ? EXIT_CONFIG : 1;

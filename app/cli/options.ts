@@ -1,7 +1,7 @@
-/** Options and output that several commands share. */
+/** Options that several commands share. */
 
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { hasMistypedScheme, isHostName, withoutBrackets } from '../platform/addresses.ts';
+import { hasMistypedScheme, isHostName, withoutBrackets } from '../platform/http/addresses.ts';
 
 export function jsonOption(): Option {
   return new Option('--json', 'print JSON').default(false);
@@ -62,28 +62,6 @@ export function readEndpoint(text: string): Endpoint {
   }
   return { host, port: Number(port) };
 }
-
-/** Creates a progress line on stderr. It prints nothing with `--json` or without a terminal. */
-export function progressLine({ json }: { readonly json: boolean }): {
-  readonly isVisible: boolean;
-  print(text: string): void;
-  end(): void;
-} {
-  const isVisible = process.stderr.isTTY === true && !json;
-  return {
-    isVisible,
-    print: (text) => void (isVisible && process.stderr.write(`\r\u001b[K${text}`)),
-    end: () => void (isVisible && process.stderr.write('\n')),
-  };
-}
-
-/** The console to which a command prints. */
-export type Output = Pick<Console, 'log' | 'error'>;
-
-/** Exit code of a command that succeeded. */
-export const EXIT_OK = 0;
-/** Exit code of a command that failed or found a problem. */
-export const EXIT_FAILURE = 1;
 
 /** The default of `--data`. A box that is configured by variables has its folder in BOX_DATA_FOLDER. */
 export function defaultDataFolder(): string {

@@ -6,7 +6,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AccountsClient, createAccountsClient, type Session } from '../client/client.ts';
 import { NetworkError } from '../client/errors.ts';
-import { readSecret } from '../platform/secrets.ts';
+import { readSecret } from '../platform/settings/secrets.ts';
 import { type Http, REQUEST_TIMEOUT_MS } from './http.ts';
 import type { Timed } from './open-loop.ts';
 import type { Plan } from './plan.ts';

@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { retry } from '../platform/waiting.ts';
+import { retry } from '../platform/concurrency/waiting.ts';
 import { checkEmailStatus, createAccountScenarios } from './account-scenarios.ts';
 import { type Account, prepareAccounts } from './accounts.ts';
 import { createFirefoxScenarios } from './firefox-scenarios.ts';

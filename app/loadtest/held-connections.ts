@@ -6,8 +6,8 @@
 import { Client } from 'undici';
 import { createAccountsClient } from '../client/client.ts';
 import { NetworkError } from '../client/errors.ts';
-import { tryParseJson } from '../platform/json-depth.ts';
-import type { Clock } from '../platform/waiting.ts';
+import type { Clock } from '../platform/concurrency/waiting.ts';
+import { tryParseJson } from '../platform/text/json-depth.ts';
 import { checkEmailStatus } from './account-scenarios.ts';
 import type { Accounts } from './accounts.ts';
 import { REQUEST_TIMEOUT_MS } from './http.ts';

@@ -5,7 +5,7 @@
 
 import { NetworkError } from '../client/errors.ts';
 import { createFailoverPool } from '../platform/failover/pool.ts';
-import { tryParseJson } from '../platform/json-depth.ts';
+import { tryParseJson } from '../platform/text/json-depth.ts';
 import { getOrAdd } from './recorder.ts';
 
 /**

@@ -3,7 +3,7 @@
  * a plan, it prints this host's scrypt and RSA speed.
  */
 
-import { describeError } from '../platform/log-errors.ts';
+import { describeError } from '../platform/log/log-errors.ts';
 import { runGenerator } from './generator.ts';
 import type { Plan } from './plan.ts';
 import { measureCpuSpeed } from './speed.ts';

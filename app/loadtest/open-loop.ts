@@ -4,7 +4,7 @@
  */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { Clock } from '../platform/waiting.ts';
+import type { Clock } from '../platform/concurrency/waiting.ts';
 import { type Plan, SCENARIOS, type ScenarioName, type Step, totalSeconds } from './plan.ts';
 import type { Recorder } from './recorder.ts';
 import { classifyError } from './responses.ts';

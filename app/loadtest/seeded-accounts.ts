@@ -4,7 +4,7 @@
  */
 
 import { createHmac, hkdfSync } from 'node:crypto';
-import { tryParseJson } from '../platform/json-depth.ts';
+import { tryParseJson } from '../platform/text/json-depth.ts';
 
 /** This name is reserved, so no email can be delivered to it. @see RFC 6761, 6.4 */
 const DOMAIN = 'loadtest.invalid';

@@ -11,7 +11,7 @@ import {
 } from '../domain/browserid/assertion-maker.ts';
 import { writeHawkHeader } from '../platform/hawk/header.ts';
 import { hawkMac, portOf } from '../platform/hawk/mac.ts';
-import { readJsonSecret } from '../platform/secrets.ts';
+import { readJsonSecret } from '../platform/settings/secrets.ts';
 import { FIREFOX_SYNC, fetchAccessToken } from './account-scenarios.ts';
 import type { Account, Accounts } from './accounts.ts';
 import type { Flaw } from './flaws.ts';

@@ -1,6 +1,6 @@
 /** Renders emails and sends them through a transport, with a timeout and a concurrency limit. */
 
-import { createWorkQueue, QueueFull } from '../platform/work-queue.ts';
+import { createWorkQueue, QueueFull } from '../platform/concurrency/work-queue.ts';
 import type { Mail } from './mail.ts';
 import { type MailSettings, type RenderedMail, renderMail } from './render.ts';
 

@@ -1,6 +1,6 @@
 /** Renders an email's subject, link, headers, text part and HTML part. */
 
-import { escapeHtml } from '../platform/escape-html.ts';
+import { escapeHtml } from '../platform/text/escape-html.ts';
 import type { Mail, MailContext } from './mail.ts';
 import { type MailLanguage, type MailText, mailLanguage, mailText } from './texts.ts';
 

@@ -3,8 +3,8 @@
 import { isIPv4 } from 'node:net';
 import { createTransport } from 'nodemailer';
 import type * as z from 'zod';
-import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
-import { privateCaAdvice } from '../platform/extra-ca.ts';
+import { isLoopback, withoutBrackets } from '../platform/http/addresses.ts';
+import { privateCaAdvice } from '../platform/http/extra-ca.ts';
 import { MailFailed, type MailTransport, toNodemailerMessage } from './mailer.ts';
 import type { smtpLogin } from './smtp-login.ts';
 

@@ -1,6 +1,6 @@
 /** Limits confirmation reads, which cross regions and which any client can cause by sending an unknown token. */
 
-import { createRateLimit } from '../platform/rate-limit.ts';
+import { createRateLimit } from '../platform/concurrency/rate-limit.ts';
 import { OPERATOR } from './commands/values.ts';
 import type { Requester } from './ports.ts';
 

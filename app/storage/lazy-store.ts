@@ -1,8 +1,8 @@
 /** Opens a store on first use and retries after failures, so that services can start while their store is down. */
 
-import { withTimeout } from '../platform/bounded-calls.ts';
-import { createLogThrottle, type Log } from '../platform/log.ts';
-import { outsideRequests } from '../platform/request-id.ts';
+import { withTimeout } from '../platform/concurrency/bounded-calls.ts';
+import { outsideRequests } from '../platform/http/request-id.ts';
+import { createLogThrottle, type Log } from '../platform/log/log.ts';
 import { StoreUnavailable } from './errors.ts';
 
 interface Closable {

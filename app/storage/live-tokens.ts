@@ -4,7 +4,7 @@ import { compareGeneration } from '../domain/accounts/generation.ts';
 import { isSessionIdle, isTokenExpired } from '../domain/accounts/lifetimes.ts';
 import { isExpiredShortLivedSession, sessionPeriod } from '../domain/accounts/short-lived-session.ts';
 import { SYNC_SCOPES } from '../domain/oauth/scopes.ts';
-import type { ExpiryCheck } from '../platform/validity-period.ts';
+import type { ExpiryCheck } from '../platform/time/validity-period.ts';
 import type { AccountReader, Requester } from './ports.ts';
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from './records.ts';
 

@@ -1,6 +1,6 @@
 /** Opens the SQLite, Cassandra or MySQL store that a service's settings select. */
 
-import type { Log } from '../platform/log.ts';
+import type { Log } from '../platform/log/log.ts';
 import type { AssignmentReader, AssignmentStore } from './assignment-ports.ts';
 import { createCassandraAssignmentReader } from './cassandra/assignments/reader.ts';
 import { connectCassandra } from './cassandra/connect.ts';

@@ -4,9 +4,9 @@
  */
 
 import * as z from 'zod';
-import type { ReportIssue } from '../platform/config.ts';
 import { DAY_MS } from '../platform/durations.ts';
-import { withRolePrefix } from '../platform/service-settings.ts';
+import type { ReportIssue } from '../platform/settings/config.ts';
+import { withRolePrefix } from '../platform/settings/service-settings.ts';
 import {
   absolutePath,
   fixedPort,
@@ -14,7 +14,7 @@ import {
   ipv4List,
   regionName,
   secretReference,
-} from '../platform/setting-types.ts';
+} from '../platform/settings/setting-types.ts';
 import { mysqlUrl } from './mysql/login.ts';
 
 const CONTACT_POINTS_MAX = 12;

@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import type { DatabaseSync } from 'node:sqlite';
-import { ignoreMissing } from '../platform/file-errors.ts';
+import { ignoreMissing } from '../platform/files/file-errors.ts';
 import { StoreUnavailable } from './errors.ts';
 import { observeFailures } from './observe-failures.ts';
 import { isCorruptionError } from './sqlite-errors.ts';

@@ -5,8 +5,8 @@
 
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { describeFileError } from '../platform/file-errors.ts';
-import type { Log } from '../platform/log.ts';
+import { describeFileError } from '../platform/files/file-errors.ts';
+import type { Log } from '../platform/log/log.ts';
 import { DatabaseUnwritable } from './sqlite-errors.ts';
 import { followOpenLog } from './sqlite-open-log.ts';
 import { checkpoint, clearPath, type Rescue, saveCopy } from './sqlite-rescue.ts';

@@ -8,7 +8,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { flushToDiskSync } from '../platform/atomic-file.ts';
+import { flushToDiskSync } from '../platform/files/atomic-file.ts';
 import { timeForName } from './sqlite-rescued-copies.ts';
 
 const HEADER = { bytes: 32, pageSizeAt: 8, saltAt: 16 };

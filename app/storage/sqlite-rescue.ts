@@ -3,9 +3,9 @@
 import { renameSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { flushToDiskSync } from '../platform/atomic-file.ts';
-import { describeFileError } from '../platform/file-errors.ts';
-import { chownFromRoot, ownerOfFolder } from '../platform/file-owner.ts';
+import { flushToDiskSync } from '../platform/files/atomic-file.ts';
+import { describeFileError } from '../platform/files/file-errors.ts';
+import { chownFromRoot, ownerOfFolder } from '../platform/files/file-owner.ts';
 import { INCOMPLETE_SUFFIX, newCopyPath } from './sqlite-rescued-copies.ts';
 
 /** A copy must leave room for the writes of the other database. */

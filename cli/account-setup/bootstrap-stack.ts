@@ -1,7 +1,7 @@
 /** Finds the stack of a region's CDK bootstrap, and decides whether this project may change it. */
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import { readParameter } from '../aws/ssm-parameter.ts';
 

@@ -1,7 +1,7 @@
 /** Reads the state of a region's CDK bootstrap. */
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
-import { isAwsError } from '../../app/platform/aws.ts';
+import { isAwsError } from '../../app/platform/aws/aws.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import { findDependentProject, readOptionalJson } from '../project/root.ts';
 import type { AssembledStack } from '../topology/assembly.ts';

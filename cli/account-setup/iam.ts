@@ -1,7 +1,7 @@
 /** The IAM calls with which `picl-idp deploy` and `doctor` inspect and set up an account. */
 
 import type { IAM } from '@aws-sdk/client-iam';
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import { matches, type Statement } from './policy-document.ts';
 

@@ -1,7 +1,7 @@
 /** Finds out whether an account's deploy policy, permissions boundary and CDK bootstrap suffice, and updates the policies. */
 
 import { STS } from '@aws-sdk/client-sts';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { policy } from '../../lib/machine/policy.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import type { AssembledStack } from '../topology/assembly.ts';

@@ -1,6 +1,6 @@
 /** Verifies that the AWS credentials belong to the environment's account before a command uses them. */
 
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 
 /** The credentials are missing, invalid or for another account. */
 export class WrongAccount extends Error {

@@ -1,7 +1,7 @@
 /** Looks up a deployed CloudFormation stack and its resources. */
 
 import type { CloudFormationClient, Stack } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 
 /** @returns undefined if the stack does not exist. */
 export async function findStack(client: CloudFormationClient, StackName: string): Promise<Stack | undefined> {

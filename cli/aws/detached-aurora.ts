@@ -3,7 +3,7 @@
  * and a cluster may also have been detached to retire it. A tag on the cluster tells the two cases apart.
  */
 
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import { auroraClusterName } from '../../lib/names.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 
 const ENDPOINT_SERVICE = /\.guardduty-data(-fips)?$/;
 const GROUP_PREFIX = 'GuardDutyManagedSecurityGroup-';

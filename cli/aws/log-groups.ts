@@ -3,7 +3,7 @@
  */
 
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import {
   type AssembledStack,
   asArray,

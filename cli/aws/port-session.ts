@@ -9,8 +9,8 @@ import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { withFreePort } from '../../app/box/network/ports.ts';
-import { timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
-import { poll, systemClock } from '../../app/platform/waiting.ts';
+import { timeoutOptions, wrapAwsError } from '../../app/platform/aws/aws.ts';
+import { poll, systemClock } from '../../app/platform/concurrency/waiting.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
 
 const OPEN_TIMEOUT_MS = 60_000;

@@ -1,9 +1,9 @@
 /** Reads the state of an environment's Aurora global database from the RDS API. */
 
 import type { DBCluster, DBInstance, RDS } from '@aws-sdk/client-rds';
-import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
-import { waitForCondition } from '../../app/platform/wait-for-condition.ts';
-import { systemClock } from '../../app/platform/waiting.ts';
+import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
+import { waitForCondition } from '../../app/platform/concurrency/wait-for-condition.ts';
+import { systemClock } from '../../app/platform/concurrency/waiting.ts';
 import { globalDatabaseName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 

@@ -1,8 +1,8 @@
 /** Runs a short script on an instance through SSM Run Command, which needs no open port. */
 
 import type { GetCommandInvocationResult } from '@aws-sdk/client-ssm';
-import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
-import type { Clock } from '../../app/platform/waiting.ts';
+import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
+import type { Clock } from '../../app/platform/concurrency/waiting.ts';
 
 const COMMAND_TIMEOUT_SECONDS = 30;
 const POLL_INTERVAL_MS = 500;

@@ -1,6 +1,6 @@
 /** Reads a parameter from SSM Parameter Store. */
 
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 
 /** @returns undefined if the parameter does not exist. */
 export async function readParameter(region: string, Name: string): Promise<string | undefined> {

@@ -3,8 +3,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import type { Endpoint } from '../../app/cli/options.ts';
-import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { openPortSession, type PortSession, requireSessionPlugin } from './port-session.ts';
 
 const LOOPBACK = '127.0.0.1';

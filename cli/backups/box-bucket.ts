@@ -1,7 +1,7 @@
 /** Lists the daily backups of a box on AWS, which are the versions of one S3 object, and finds one by its time. */
 
 import type { ListObjectVersionsCommandInput, ObjectVersion, S3 } from '@aws-sdk/client-s3';
-import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import { BOX_BACKUP_KEY, boxBucketName } from '../../lib/backup/names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

@@ -47,7 +47,7 @@ function fetchCommand(): Command {
     .action(async (name: string, options: FetchOptions) => {
       const [{ fetchCopies }, { systemClock }] = await Promise.all([
         import('./fetch.ts'),
-        import('../../app/platform/waiting.ts'),
+        import('../../app/platform/concurrency/waiting.ts'),
       ]);
       await fetchCopies(await importEnvironment(name), options, { output: console, clock: systemClock });
     });

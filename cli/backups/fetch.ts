@@ -1,11 +1,11 @@
 /** Implements `picl-idp backups fetch`, which copies one day's snapshots from the second account to the environment's. */
 
 import type { Backup, CopyJob } from '@aws-sdk/client-backup';
-import type { Output } from '../../app/cli/options.ts';
-import { tableLines } from '../../app/cli/table-lines.ts';
-import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
+import { type Clock, poll } from '../../app/platform/concurrency/waiting.ts';
 import { DAY_MS, HOUR_MS } from '../../app/platform/durations.ts';
-import { type Clock, poll } from '../../app/platform/waiting.ts';
+import type { Output } from '../../app/platform/terminal/output.ts';
+import { tableLines } from '../../app/platform/terminal/table-lines.ts';
 import {
   BACKUP_HOUR_UTC,
   fetchRoleName,

@@ -1,6 +1,6 @@
 /** Prints the result of `picl-idp cost` as text or JSON. */
 
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import { syncOf } from '../../regions/derived.ts';
 import type { Population } from '../../regions/traffic.ts';
 import { loadEnvironment } from '../project/environments.ts';

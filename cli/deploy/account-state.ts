@@ -1,6 +1,6 @@
 /** Reads what a deploy and a rollback both start from: the stacks, the deploy record and the schema. */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { storeInUse } from '../topology/stores.ts';
 import type { Context } from './context.ts';

@@ -1,7 +1,7 @@
 /** Chooses the CloudWatch alarms that count against a new release, and watches them after the deploy. */
 
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { stackName } from '../../lib/names.ts';
 import { type Checks, hasFailure, hasPassed } from '../smoke-test/checks.ts';
 import { resourcesOf } from '../topology/assembly.ts';

@@ -1,7 +1,7 @@
 /** Deploys stacks with the CDK CLI, and reports why a deploy failed. */
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { printBakeLog } from '../images/bake-log.ts';
 import { runCdk } from '../project/child.ts';
 import type { AssembledStack } from '../topology/assembly.ts';

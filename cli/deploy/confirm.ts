@@ -1,6 +1,6 @@
 /** The one question that a deploy or a rollback asks. */
 
-import { askYesNo } from '../../app/cli/ask.ts';
+import { askYesNo } from '../../app/platform/terminal/ask.ts';
 import { type Context, DeployRefused } from './context.ts';
 
 /** @throws DeployRefused unless the operator agrees, or has passed `--yes`. */

@@ -1,6 +1,6 @@
 /** The options, dependencies and results that the modules of `picl-idp deploy` share. */
 
-import type { Clock } from '../../app/platform/waiting.ts';
+import type { Clock } from '../../app/platform/concurrency/waiting.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { CheckContext } from '../doctor/finding.ts';
 import type { Checks } from '../smoke-test/checks.ts';

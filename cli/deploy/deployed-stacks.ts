@@ -6,7 +6,7 @@ import {
   paginateListStackResources,
   type StackResourceSummary,
 } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { LAYERS } from '../../lib/names.ts';
 import { isSameStack } from '../guard/before-after.ts';
 import { readReferences } from '../guard/stack-references.ts';

@@ -10,8 +10,8 @@
  */
 
 import { CloudFormation, paginateDescribeStacks } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { REGIONS } from '../../regions/aws-facts.ts';

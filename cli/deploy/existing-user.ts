@@ -1,6 +1,6 @@
 /** Creates a test account through the old release, and decides which of its later failures the deploy has caused. */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { stepsOfKind } from '../plan/step.ts';
 import {

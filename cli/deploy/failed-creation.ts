@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CloudFormation, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import { deleteStacks, describeStack } from '../destroy/delete-stacks.ts';
 import { LEFTOVER_TYPES, type Leftover } from '../destroy/leftovers.ts';
 import { isRetained, isRetainedBakeLog } from '../topology/assembly.ts';

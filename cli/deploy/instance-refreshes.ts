@@ -1,9 +1,9 @@
 /** Watches and cancels the instance refreshes of Auto Scaling groups. */
 
 import { AutoScaling, type InstanceRefresh } from '@aws-sdk/client-auto-scaling';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { explain } from '../../app/platform/explain.ts';
-import { poll } from '../../app/platform/waiting.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
+import { poll } from '../../app/platform/concurrency/waiting.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import type { Context } from './context.ts';
 
 const POLL_INTERVAL_MS = 10_000;

@@ -2,7 +2,7 @@
 
 import { SSM } from '@aws-sdk/client-ssm';
 import { STS } from '@aws-sdk/client-sts';
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { readParameter } from '../aws/ssm-parameter.ts';
 import { processLabel } from '../project/this-process.ts';
 import { DeployRefused } from './context.ts';

@@ -4,9 +4,9 @@
  */
 
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { explain } from '../../app/platform/explain.ts';
-import { poll } from '../../app/platform/waiting.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
+import { poll } from '../../app/platform/concurrency/waiting.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { stackName } from '../../lib/names.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';

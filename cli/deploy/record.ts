@@ -5,7 +5,7 @@
 
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { S3 } from '@aws-sdk/client-s3';
-import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { StoreKind } from '../../regions/schema.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';

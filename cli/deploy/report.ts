@@ -1,6 +1,6 @@
 /** Prints the plan, progress and result of `picl-idp deploy`, as text or as one JSON event per line. */
 
-import type { Output } from '../../app/cli/options.ts';
+import type { Output } from '../../app/platform/terminal/output.ts';
 import { numberedScriptLines, type PrintedStep, totalMinutes } from '../plan/step.ts';
 import { describeVersion, type SourceVersion, versionOf } from './source-version.ts';
 

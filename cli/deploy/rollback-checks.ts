@@ -1,7 +1,7 @@
 /** Reads from the account what decides whether a rollback is safe: the schemas, the IAM policy and the old AMIs. */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
-import { withClient } from '../../app/platform/aws.ts';
+import { withClient } from '../../app/platform/aws/aws.ts';
 import { security as securityMigration } from '../../app/storage/cassandra/migrations/0008-security.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import { requiresBoundary, rolesByBoundary } from '../account-setup/boundary.ts';

@@ -3,7 +3,7 @@
  * of them can be interrupted, so the deploy record in S3 gets the worst case before an action, and the result after it.
  */
 
-import { retry } from '../../app/platform/waiting.ts';
+import { retry } from '../../app/platform/concurrency/waiting.ts';
 import type { StoreKind } from '../../regions/schema.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
 import type { Action } from '../plan/step.ts';

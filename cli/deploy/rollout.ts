@@ -3,7 +3,7 @@
  * record in S3, so that a rerun can finish or undo an interrupted rollout.
  */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
 import { readBaselines } from './baseline.ts';

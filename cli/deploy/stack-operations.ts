@@ -5,8 +5,8 @@
 
 import type { InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import type { Stack } from '@aws-sdk/client-cloudformation';
-import { isAwsError, timeoutOptions } from '../../app/platform/aws.ts';
-import { poll } from '../../app/platform/waiting.ts';
+import { isAwsError, timeoutOptions } from '../../app/platform/aws/aws.ts';
+import { poll } from '../../app/platform/concurrency/waiting.ts';
 import { findStack } from '../aws/deployed-stack.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';

@@ -1,7 +1,7 @@
 /** Finds out what each storage node needs from a deploy, and keeps its schema and registration in the deploy record. */
 
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { imagesIn } from '../plan/images.ts';

@@ -4,7 +4,7 @@
  */
 
 import { CloudFormationClient, DeleteStackCommand, DescribeStackEventsCommand } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import { findStack } from '../aws/deployed-stack.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { removeGuardDutyResources } from './guardduty.ts';

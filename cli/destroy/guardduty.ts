@@ -2,7 +2,7 @@
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { DeleteSecurityGroupCommand, DeleteVpcEndpointsCommand, EC2Client } from '@aws-sdk/client-ec2';
-import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { findGuardDutyResources } from '../aws/guardduty.ts';
 import type { AssembledStack } from '../topology/assembly.ts';

@@ -8,7 +8,7 @@ import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
 import { EC2 } from '@aws-sdk/client-ec2';
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { callRds, readCluster, waitForRds } from '../aws/rds.ts';
 import { NAME_LOOKUPS } from '../doctor/name-lookups.ts';
 import { isRetained, type Resource } from '../topology/assembly.ts';

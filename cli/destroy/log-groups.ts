@@ -4,7 +4,7 @@
  */
 
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
-import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { existingLogGroups, logGroupNames } from '../aws/log-groups.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 

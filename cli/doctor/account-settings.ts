@@ -1,6 +1,6 @@
 /** `picl-idp doctor` checks of account settings that make a first deploy fail: the plan, budgets and the EBS key. */
 
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { matches, type Statement } from '../account-setup/policy-document.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, fault, ok, type Result, regionsOf } from './finding.ts';

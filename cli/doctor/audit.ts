@@ -1,7 +1,7 @@
 /** `picl-idp doctor` checks that a CloudTrail trail records every region, and that shell sessions are recorded. */
 
 import type { AdvancedEventSelector, GetEventSelectorsResponse, Trail } from '@aws-sdk/client-cloudtrail';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { sessionDocumentName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Check, checkEach, fault, ok, type Result, warning } from './finding.ts';

@@ -1,7 +1,7 @@
 /** `picl-idp doctor` checks of Aurora MySQL: that it can be deployed and, once it is, that it can serve. */
 
-import { timeoutOptions } from '../../app/platform/aws.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
 import { describeMarker } from '../../app/storage/move-marker.ts';
 import { pendingMysqlMigrations, readMysqlMarker } from '../../app/storage/mysql/migrate.ts';

@@ -35,7 +35,7 @@ import {
 } from '../../app/cassandra/admin/steps/roles.ts';
 import { SYSTEM_KEYSPACES } from '../../app/cassandra/admin/steps/system-keyspaces.ts';
 import { isReplicationFixed, REPLICATION_MISMATCH_FIX } from '../../app/cassandra/admin/steps/verify-topology.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { activeFence } from '../../app/storage/cassandra/fences.ts';
 import { schemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
 import { checkSchema, SchemaRefused } from '../../app/storage/cassandra/schema-version.ts';

@@ -4,7 +4,7 @@
  */
 
 import { resolveCaa } from 'node:dns/promises';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { checkCaaRecords } from './caa.ts';
 import { type Check, type CheckContext, checkEach, type Finding } from './finding.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { readAttachedPolicies, readPolicy } from '../account-setup/iam.ts';
 import { matches, type Statement } from '../account-setup/policy-document.ts';
 import { resourcesOf } from '../topology/assembly.ts';

@@ -1,6 +1,6 @@
 /** `picl-idp doctor` checks of the VPC endpoints that replace the dbwriters' internet access. */
 
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { endpointsOf, endpointZones } from '../../lib/network/endpoints.ts';
 import { servingRegions, syncOf, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';

@@ -1,6 +1,7 @@
 /** Runs all `picl-idp doctor` checks and prints the findings as text or JSON. */
 
-import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import type { Endpoint } from '../../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount, WrongAccount } from '../aws/account.ts';

@@ -2,7 +2,7 @@
 
 import type { CaaRecord } from 'node:dns';
 import type { Endpoint } from '../../app/cli/options.ts';
-import { awsErrorText } from '../../app/platform/aws.ts';
+import { awsErrorText } from '../../app/platform/aws/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 

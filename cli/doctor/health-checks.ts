@@ -4,7 +4,7 @@
  */
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';

@@ -3,7 +3,7 @@
  * automatically, and a deploy fails without them.
  */
 
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 

@@ -5,7 +5,7 @@
  */
 
 import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';

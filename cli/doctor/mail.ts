@@ -3,7 +3,7 @@
  * addresses. With closed sign-up that can be enough, so it is only a warning.
  */
 
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 

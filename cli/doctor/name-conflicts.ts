@@ -4,7 +4,7 @@
  * A foreign resource would make the deploy fail. A foreign stack would be overwritten.
  */
 
-import { withClient } from '../../app/platform/aws.ts';
+import { withClient } from '../../app/platform/aws/aws.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding, inconclusive, regionsOf } from './finding.ts';

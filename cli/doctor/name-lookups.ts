@@ -1,6 +1,6 @@
 /** Lookups, by resource type, that `picl-idp doctor` uses to check whether a name is already in use in AWS. */
 
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { readCluster } from '../aws/rds.ts';
 import type { Properties } from '../topology/assembly.ts';
 

@@ -1,7 +1,7 @@
 /** `picl-idp doctor` check for orphaned resources that would block a deploy or a stack deletion. */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { findGuardDutyResources } from '../aws/guardduty.ts';
 import { existingLogGroups, logGroupNames } from '../aws/log-groups.ts';

@@ -1,6 +1,6 @@
 /** `picl-idp doctor` check for routes to a peering connection that no longer exists, as after a region was rebuilt. */
 
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { type Check, checkEach, fault, ok, type Result } from './finding.ts';
 

@@ -2,7 +2,7 @@
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import type { DBClusterMessage, DBInstanceMessage } from '@aws-sdk/client-rds';
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { BAKE_TAG } from '../../lib/image/image-names.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { callRds } from '../aws/rds.ts';

@@ -3,8 +3,8 @@
 import type { PlannedNode } from '../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { HINT_WINDOW_MS } from '../../app/cassandra/node/configuration/description.ts';
+import { systemClock } from '../../app/platform/concurrency/waiting.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
-import { systemClock } from '../../app/platform/waiting.ts';
 import { findNodesWithoutHeartbeat, HINT_WINDOW_HOURS } from '../cassandra/cluster/alive.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
 import type { Finding } from './finding.ts';

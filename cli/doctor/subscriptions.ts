@@ -3,7 +3,7 @@
  * within 48 hours, and every alarm email has a link that removes it. CloudFormation notices neither.
  */
 
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 import { referredId, resourcesOf, type StackResource } from '../topology/assembly.ts';
 import { type Check, type CheckContext, checkEach, fault, ok, type Result } from './finding.ts';

@@ -2,7 +2,7 @@
 
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { assertRecordsDatabase } from '../../app/services/syncstorage/mysql/schema.ts';
 import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
 import { MysqlUnsupported } from '../../app/storage/mysql/server-check.ts';

@@ -1,7 +1,7 @@
 /** `picl-idp doctor` warnings about software that needs an update: old AMIs, and superseded Aurora versions. */
 
 import type { EC2Client, Instance } from '@aws-sdk/client-ec2';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
 import { AURORA_ENGINE } from '../../lib/mysql/engine.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';

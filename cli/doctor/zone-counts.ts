@@ -4,7 +4,7 @@
  */
 
 import type { CloudWatchClient, Metric } from '@aws-sdk/client-cloudwatch';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import type { Finding } from './finding.ts';
 
 const ZONE_DIMENSION = 'AvailabilityZone';

@@ -4,8 +4,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { CompactEncrypt, compactDecrypt } from 'jose';
 import * as z from 'zod';
-import { tryParseJson } from '../../app/platform/json-depth.ts';
-import { writeSecretFile } from '../../app/platform/secret-file.ts';
+import { writeSecretFile } from '../../app/platform/settings/secret-file.ts';
+import { tryParseJson } from '../../app/platform/text/json-depth.ts';
 
 const HEADER = { alg: 'ECDH-ES+A256KW', enc: 'A256GCM' };
 const CURVE = { kty: 'OKP', crv: 'X25519' } as const;

@@ -1,6 +1,6 @@
 /** What escrow needs from the place that holds an environment's secrets: Secrets Manager, or the volume of a box. */
 
-import type { Output } from '../../app/cli/options.ts';
+import type { Output } from '../../app/platform/terminal/output.ts';
 
 /** By name without the environment's prefix. A secret without a value has no entry. One that is not JSON is null. */
 export type SecretValues = ReadonlyMap<string, unknown>;

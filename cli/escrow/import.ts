@@ -1,7 +1,7 @@
 /** Runs `picl-idp escrow import`. It compares all secrets before it writes one, and is safe to repeat. */
 
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { hasStore } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { readExportRecord } from './export.ts';

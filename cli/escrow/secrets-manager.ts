@@ -2,7 +2,7 @@
 
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import * as z from 'zod';
-import { isAwsError, timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type DeclaredSecret, declaredSecrets } from '../aws/secrets/declared-secrets.ts';

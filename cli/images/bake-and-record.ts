@@ -3,7 +3,7 @@
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { ImagebuilderClient } from '@aws-sdk/client-imagebuilder';
 import { GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
-import { timeoutOptions } from '../../app/platform/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import { accountsSharingImages, type BakeLocation, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
 import { loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { type BakeDeps, bakeImages, findBakedAmis } from './bake.ts';

@@ -1,7 +1,7 @@
 /** Prints the end of a failed bake's log, because Image Builder's own error names only the step. */
 
 import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
-import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 
 /** Leaves room for Image Builder's own lines, which follow the output of the failed step. */
 const TAIL_LINES = 60;

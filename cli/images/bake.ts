@@ -12,7 +12,7 @@ import {
   paginateListImagePipelineImages,
   StartImagePipelineExecutionCommand,
 } from '@aws-sdk/client-imagebuilder';
-import { isAwsError, timeoutOptions } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions } from '../../app/platform/aws/aws.ts';
 import {
   BAKE_LOG_PREFIX,
   CONTENT_HASH_TAG,

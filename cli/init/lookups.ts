@@ -4,7 +4,7 @@ import { CloudTrail } from '@aws-sdk/client-cloudtrail';
 import { EC2 } from '@aws-sdk/client-ec2';
 import { paginateListHostedZones, Route53 } from '@aws-sdk/client-route-53';
 import { STS } from '@aws-sdk/client-sts';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { BAKING_INSTANCE_TYPES } from '../../lib/image/image-names.ts';
 import { ENDPOINTS } from '../../lib/network/endpoints.ts';
 import { regionFacts, ZONES_WITHOUT_SES_ENDPOINT } from '../../regions/aws-facts.ts';

@@ -1,7 +1,7 @@
 /** Takes a value from its option or from a question on the terminal, and collects the errors. */
 
 import * as z from 'zod';
-import { awsErrorText } from '../../app/platform/aws.ts';
+import { awsErrorText } from '../../app/platform/aws/aws.ts';
 import { faultLine } from '../../regions/faults.ts';
 import { environmentSchema } from '../../regions/schema.ts';
 import type { Prompt } from '../project/this-process.ts';

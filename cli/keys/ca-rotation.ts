@@ -13,9 +13,9 @@ import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-se
 import type { UsedCertificates } from '../../app/cassandra/node/health/certificates.ts';
 import { createLogCa } from '../../app/cli/keys/log-certificates.ts';
 import { createCa } from '../../app/platform/certificates/certificates.ts';
+import { ClusterRefused } from '../../app/platform/concurrency/wait-for-condition.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
-import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
-import { ClusterRefused } from '../../app/platform/wait-for-condition.ts';
+import { logCertificateSchema } from '../../app/platform/log/log-certificate.ts';
 import { type CaSecret, caSecretSchema, isCaSecret, trustedPem } from '../aws/secrets/ca-secret.ts';
 import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
 import { generateSecretValue } from '../aws/secrets/fill.ts';

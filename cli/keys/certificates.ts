@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-secret.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
-import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
+import { logCertificateSchema } from '../../app/platform/log/log-certificate.ts';
 import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
 import type { SecretStore } from '../aws/secrets/secret-store.ts';
 

@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeSecretFile } from '../../app/platform/secret-file.ts';
-import { previousSecretFile, readJsonSecret, readPreviousJsonSecret } from '../../app/platform/secrets.ts';
+import { writeSecretFile } from '../../app/platform/settings/secret-file.ts';
+import { previousSecretFile, readJsonSecret, readPreviousJsonSecret } from '../../app/platform/settings/secrets.ts';
 import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
 import type { SecretStore } from '../aws/secrets/secret-store.ts';
 

@@ -2,7 +2,7 @@
  * Runs `picl-idp keys init`, which generates the initial values of an environment's secrets, and prints its progress.
  */
 
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

@@ -10,8 +10,8 @@ import {
   cassandraLoginSchema,
   withoutPreviousCredentials,
 } from '../../app/cassandra/admin/logins.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
-import { ClusterRefused } from '../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../app/platform/concurrency/wait-for-condition.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
 import type { KeysTarget } from '../aws/secrets/keys-target.ts';
 import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';

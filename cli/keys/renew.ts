@@ -2,7 +2,7 @@
  * `picl-idp keys renew`: reissues the Cassandra and log-shipping certificates from the existing CAs before they expire.
  */
 
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
 import { generateSecretValue } from '../aws/secrets/fill.ts';
 import type { KeysTarget } from '../aws/secrets/keys-target.ts';

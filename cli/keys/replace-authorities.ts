@@ -1,7 +1,7 @@
 /** Runs the CA rotation steps of `picl-idp keys authorities` and prints their progress. */
 
 import { openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import { type CaSecret, caExpiresAt } from '../aws/secrets/ca-secret.ts';
 import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
 import type { KeysTarget } from '../aws/secrets/keys-target.ts';

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { buildConnector, Client } from 'undici';
-import { tryParseJson } from '../../app/platform/json-depth.ts';
+import { tryParseJson } from '../../app/platform/text/json-depth.ts';
 import {
   type AwsRequest,
   createRequestSigner,

@@ -1,9 +1,9 @@
 /** `picl-idp logs init`: creates or updates OpenSearch's retention policy, dashboard and index template. */
 
 import { createHash } from 'node:crypto';
-import type { Output } from '../../app/cli/options.ts';
-import { explain } from '../../app/platform/explain.ts';
 import { LINES_INDEX } from '../../app/platform/log-fields.ts';
+import type { Output } from '../../app/platform/terminal/output.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { connectTo, connectToEnvironment, type SearchConnection, type SearchResponse } from './connection.ts';

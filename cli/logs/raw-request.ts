@@ -1,8 +1,8 @@
 /** `picl-idp logs search`: sends a raw request to the OpenSearch API. */
 
 import { InvalidArgumentError } from 'commander';
-import type { Output } from '../../app/cli/options.ts';
-import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
+import type { Output } from '../../app/platform/terminal/output.ts';
+import { escapeForTerminal } from '../../app/platform/terminal/terminal-text.ts';
 import type { SearchConnection } from './connection.ts';
 
 export const METHODS = ['GET', 'POST', 'PUT', 'DELETE'] as const;

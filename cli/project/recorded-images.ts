@@ -5,7 +5,7 @@
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { replaceFileSync } from '../../app/platform/atomic-file.ts';
+import { replaceFileSync } from '../../app/platform/files/atomic-file.ts';
 import { type RecordedImage, withoutPlaceholders } from '../../regions/baked-images.ts';
 import {
   FIRST_RELEASE,

@@ -10,7 +10,7 @@ import {
   paginateDescribeLaunchTemplateVersions,
 } from '@aws-sdk/client-ec2';
 import { paginateListObjectsV2, S3 } from '@aws-sdk/client-s3';
-import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { CONTENT_HASH_TAG } from '../../lib/image/image-names.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { bootstrapName, RECORD_PREFIX } from '../deploy/record.ts';

@@ -1,7 +1,7 @@
 /** `picl-idp release prune`: deletes the AMIs that nothing needs any more, with their snapshots. */
 
 import { EC2, type Image } from '@aws-sdk/client-ec2';
-import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
 import { IMAGE_TAG, imageTagValue, RELEASE_OWNER } from '../../lib/image/image-names.ts';
 import { bakingAccount, IMAGE_KINDS, primaryRegion } from '../../regions/derived.ts';

@@ -77,7 +77,7 @@ export function writeReleaseContent({
     minifyWhitespace: true,
     keepNames: true,
     legalComments: 'none',
-    alias: { 'node:http': './app/platform/node-http.cjs' },
+    alias: { 'node:http': './app/platform/http/node-http.cjs' },
     banner: { js: BANNER },
     define: { RELEASE_CONTENT: JSON.stringify(releaseInfo) },
     entryNames: '[name]',

@@ -6,8 +6,8 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describeFileError, isFileError } from '../../app/platform/file-errors.ts';
-import { ownerOfFolder } from '../../app/platform/file-owner.ts';
+import { describeFileError, isFileError } from '../../app/platform/files/file-errors.ts';
+import { ownerOfFolder } from '../../app/platform/files/file-owner.ts';
 import { cacheFolder, isInstalled, releasesFolder, userCacheFolder } from '../project/user-folders.ts';
 import { buildRelease } from './build.ts';
 

@@ -2,7 +2,7 @@
 
 import { createDecipheriv, createECDH, hash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
-import { systemClock } from '../../app/platform/waiting.ts';
+import { systemClock } from '../../app/platform/concurrency/waiting.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

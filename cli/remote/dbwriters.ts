@@ -1,7 +1,7 @@
 /** Opens a tunnel to the dbwriters of a clustered environment, and reads the secret that signs operator requests. */
 
 import type { TargetOptions } from '../../app/cli/dbwriter-target.ts';
-import { pairSecrets } from '../../app/platform/secrets.ts';
+import { pairSecrets } from '../../app/platform/settings/secrets.ts';
 import { internalName, secretReference } from '../../lib/names.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
 import { servingRegions, servingStore } from '../../regions/derived.ts';

@@ -1,6 +1,6 @@
 /** Runs named checks that can depend on each other, and interprets their verdicts. */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 
 export interface Check<Name extends string = string> {
   readonly name: Name;

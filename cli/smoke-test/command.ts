@@ -1,7 +1,8 @@
 /** Defines `picl-idp smoke-test`, which uses a deployed environment as a new user would. */
 
 import { Command } from 'commander';
-import { EXIT_FAILURE, jsonOption } from '../../app/cli/options.ts';
+import { jsonOption } from '../../app/cli/options.ts';
+import { EXIT_FAILURE } from '../../app/platform/terminal/output.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { importEnvironment } from '../project/options.ts';
 

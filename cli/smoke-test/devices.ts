@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
+import { poll, systemClock } from '../../app/platform/concurrency/waiting.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
-import { poll, systemClock } from '../../app/platform/waiting.ts';
 import type { Send } from './schemes.ts';
 
 const SEND_TAB = 'https://identity.mozilla.com/cmd/open-uri';

@@ -1,6 +1,6 @@
 /** Gets and opens the existing user's password reset links, without setting a password. */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import type { SmokeTarget } from './access.ts';
 import { clientOf, secretsOf } from './account.ts';
 import { checkLinkPage } from './browser.ts';

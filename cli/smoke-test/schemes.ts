@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientTokenKeys } from '../../app/client/onepw.ts';
 import { createTransport, sessionKeys } from '../../app/client/transport.ts';
-import { tryParseJson } from '../../app/platform/json-depth.ts';
+import { tryParseJson } from '../../app/platform/text/json-depth.ts';
 import type { SmokeTarget } from './access.ts';
 
 const REQUEST_TIMEOUT_MS = 30_000;

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { storageAuthorization } from '../../app/box/node-secrets/node-request.ts';
-import { tryParseJson } from '../../app/platform/json-depth.ts';
+import { tryParseJson } from '../../app/platform/text/json-depth.ts';
 import type { SmokeTarget } from './access.ts';
 import { CheckError } from './checks.ts';
 import { FIREFOX_ACCEPT } from './schemes.ts';

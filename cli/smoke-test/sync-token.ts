@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
-import { explain } from '../../app/platform/explain.ts';
-import { tryParseJson } from '../../app/platform/json-depth.ts';
-import { retry } from '../../app/platform/waiting.ts';
+import { retry } from '../../app/platform/concurrency/waiting.ts';
+import { explain } from '../../app/platform/text/explain.ts';
+import { tryParseJson } from '../../app/platform/text/json-depth.ts';
 import type { SmokeTarget } from './access.ts';
 import { CheckError } from './checks.ts';
 import { type SyncToken, syncTokenSchema } from './storage.ts';

@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
-import { poll, systemClock } from '../../app/platform/waiting.ts';
+import { poll, systemClock } from '../../app/platform/concurrency/waiting.ts';
 import type { TestBox } from '../../tools/rigs/box.ts';
 import { authorizationOf } from '../app/services/syncstorage/support/storage-service.ts';
 

@@ -11,7 +11,7 @@ import { bindFolderToAccounts, signUpPolicyOf } from '../../app/box/external-acc
 import { findPorts } from '../../app/box/network/ports.ts';
 import { loadBoxConfig } from '../../app/box/options/options.ts';
 import { planBox } from '../../app/box/plan/roles.ts';
-import type { Environment } from '../../app/platform/config.ts';
+import type { Environment } from '../../app/platform/settings/config.ts';
 import { startDbwriter } from '../../app/services/dbwriter/start.ts';
 import { startKeysigner } from '../../app/services/keysigner/start.ts';
 import { startTokenserver } from '../../app/services/tokenserver/start.ts';

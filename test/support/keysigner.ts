@@ -1,9 +1,9 @@
 /** A test keysigner with a frozen clock, and a helper that signs requests to it as a webhead does. */
 
 import type { FastifyInstance } from 'fastify';
+import { createRateLimit } from '../../app/platform/concurrency/rate-limit.ts';
 import { writeHawkHeader } from '../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../app/platform/hawk/mac.ts';
-import { createRateLimit } from '../../app/platform/rate-limit.ts';
 import { createKeysignerServer, type KeysignerServerOptions } from '../../app/services/keysigner/server.ts';
 import type { SigningKeys } from '../../app/services/keysigner/signing-keys.ts';
 import { SILENT } from './store-fixture.ts';

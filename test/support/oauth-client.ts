@@ -3,7 +3,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { listeningPort } from '../../app/platform/http-server.ts';
+import { listeningPort } from '../../app/platform/http/http-server.ts';
 import { type AccountsService, startAccountsService } from './accounts-service.ts';
 import { PUBLIC_URL, proofOf } from './store-fixture.ts';
 

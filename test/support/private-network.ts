@@ -9,7 +9,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Preferences } from '../../app/platform/firefox-preferences.ts';
+import type { Preferences } from '../../app/platform/firefox/firefox-preferences.ts';
 import { becomesReady, stopProcess } from '../../tools/service-process.ts';
 import { tempDir } from './temp-dir.ts';
 

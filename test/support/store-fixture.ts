@@ -14,7 +14,7 @@ import type { Mail } from '../../app/mail/mail.ts';
 import { MailFailed } from '../../app/mail/mailer.ts';
 import { writeHawkHeader } from '../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../app/platform/hawk/mac.ts';
-import { listeningPort } from '../../app/platform/http-server.ts';
+import { listeningPort } from '../../app/platform/http/http-server.ts';
 import { createServiceCaller } from '../../app/platform/service-call/caller.ts';
 import type { SyncData } from '../../app/services/dbwriter/assignments/sync-data.ts';
 import type { CommandContext } from '../../app/services/dbwriter/commands/context.ts';

@@ -7,7 +7,7 @@ import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';
 import type { SigningSecret } from '../../app/domain/assignments/signing-secret.ts';
 import { type AssertionInput, createAssertionKey, makeAssertion } from '../../app/domain/browserid/assertion-maker.ts';
-import { createMetrics, type Metrics } from '../../app/platform/metrics.ts';
+import { createMetrics, type Metrics } from '../../app/platform/metrics/metrics.ts';
 import { createAssignmentCommands } from '../../app/services/dbwriter/assignments/assign-user.ts';
 import { createAdmission } from '../../app/services/tokenserver/admitting.ts';
 import { createAssigner } from '../../app/services/tokenserver/assigning.ts';

@@ -4,7 +4,7 @@ import { prepareAccounts } from '../../app/loadtest/accounts.ts';
 import { createFirefoxScenarios } from '../../app/loadtest/firefox-scenarios.ts';
 import { createHttp } from '../../app/loadtest/http.ts';
 import type { Scenario, Timed } from '../../app/loadtest/open-loop.ts';
-import { forEachConcurrent } from '../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../app/platform/concurrency/for-each-concurrent.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import { descendantProcesses } from '../rigs/processes.ts';
 import { missingBaseCheckout, readBaseCheckout } from './base-checkout.ts';

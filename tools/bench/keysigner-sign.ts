@@ -4,7 +4,7 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { readPairSecrets } from '../../app/platform/secrets.ts';
+import { readPairSecrets } from '../../app/platform/settings/secrets.ts';
 import { MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH } from '../../app/services/keysigner/signature-batch.ts';
 import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { createCpuMeter } from './cpu-time.ts';

@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { BENCHMARKS } from './all-benchmarks.ts';
 import { formatLayerCosts, measureLayers } from './layers/measure.ts';
 import { type LayeredRoute, ROUTE_LAYERS } from './layers/routes.ts';

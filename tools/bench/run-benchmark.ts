@@ -1,6 +1,6 @@
 /** Runs one benchmark and formats its result for `--json` and for the terminal. */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { type Benchmark, type BenchResult, isInconclusive, medianInterval } from './benchmark.ts';
 import { type WorkbenchOptions, withWorkbench } from './workbench.ts';
 

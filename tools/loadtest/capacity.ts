@@ -1,6 +1,6 @@
 /** Extrapolates from a load test how many users the target serves, what limits that number, and what they cost. */
 
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { TARGET_UTILIZATION } from '../../cli/cost/assumptions.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { MIXES, type MixName } from '../../regions/traffic.ts';

@@ -2,8 +2,8 @@
  * Creates the context of a load test run: progress output, and cleanups that run on success, failure or interruption.
  */
 
-import { explain } from '../../app/platform/explain.ts';
-import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
+import { escapeForTerminal } from '../../app/platform/terminal/terminal-text.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import type { RunContext } from './targets/target.ts';
 
 /** The minimum interval between progress lines when stderr is not a terminal. */

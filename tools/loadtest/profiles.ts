@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { type Rates, SCENARIOS, type Step } from '../../app/loadtest/plan.ts';
-import { decodeText, parseUserJson } from '../../app/platform/user-json.ts';
+import { decodeText, parseUserJson } from '../../app/platform/settings/user-json.ts';
 import { criteriaOf, type Traffic } from '../../regions/criteria.ts';
 import { MIXES, type MixName, type Population } from '../../regions/traffic.ts';
 import { USERS_AT_FULL_LOAD } from './capacity.ts';

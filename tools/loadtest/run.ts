@@ -13,7 +13,7 @@ import {
   type SliceLine,
   totalSeconds,
 } from '../../app/loadtest/plan.ts';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { tryGit } from '../../cli/project/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import type { MixName } from '../../regions/traffic.ts';

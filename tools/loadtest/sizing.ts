@@ -8,7 +8,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { TARGET_UTILIZATION } from '../../cli/cost/assumptions.ts';
 import { priceEnvironment, withoutSync } from '../../cli/cost/price-environment.ts';
 import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';

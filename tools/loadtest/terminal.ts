@@ -1,6 +1,6 @@
 /** Formats a load test result for the terminal. The measurements come first, so that the verdict is the last line. */
 
-import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
+import { escapeForTerminal } from '../../app/platform/terminal/terminal-text.ts';
 import { describeCapacity } from './capacity.ts';
 import type { LoadTestResult, StepSummary } from './result.ts';
 import { formatNumber } from './verdict/evidence.ts';

@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { writeFileAtomically } from '../../app/platform/atomic-file.ts';
+import { writeFileAtomically } from '../../app/platform/files/atomic-file.ts';
 import { startOpenSearch } from './server.ts';
 
 const POLL_INTERVAL_MS = 1000;

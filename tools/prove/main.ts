@@ -6,7 +6,7 @@
 import { randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { startTestCluster, useTestCluster } from '../rigs/cassandra/use-cluster.ts';
 import { COMMAND_OUTPUT_PREFIX } from './environment/commands.ts';
 import { openEnvironment, type StoreEnvironment } from './environment/environment.ts';

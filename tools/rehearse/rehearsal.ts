@@ -5,7 +5,7 @@
 
 import { EventEmitter } from 'node:events';
 import pLimit from 'p-limit';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { type AssembledStack, accountAndRegionOf } from '../../cli/topology/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { startMoto } from '../moto/moto.ts';

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { writeFileAtomically } from '../../app/platform/atomic-file.ts';
+import { writeFileAtomically } from '../../app/platform/files/atomic-file.ts';
 import { type AssembledStack, asObject } from '../../cli/topology/assembly.ts';
 import { MotoRefused } from '../moto/moto.ts';
 import type { EmulatedAccount } from './types.ts';

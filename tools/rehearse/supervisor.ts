@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { explain } from '../../app/platform/explain.ts';
+import { explain } from '../../app/platform/text/explain.ts';
 import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';

@@ -8,7 +8,7 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { findFirefox } from '../../app/cli/firefox/installed.ts';
 import { writePreferences } from '../../app/cli/firefox/profile.ts';
-import type { Preferences } from '../../app/platform/firefox-preferences.ts';
+import type { Preferences } from '../../app/platform/firefox/firefox-preferences.ts';
 
 interface CommandOptions {
   /** The directory for the profile and other temporary files. */

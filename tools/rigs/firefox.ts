@@ -9,7 +9,7 @@ import { type Browser, connect, type Page } from 'puppeteer-core';
 import { acceptCertificate, type ServerCertificate } from '../../app/cli/firefox/certificate.ts';
 import { findFirefox } from '../../app/cli/firefox/installed.ts';
 import { NO_WELCOME_PAGES } from '../../app/cli/firefox/profile.ts';
-import { accountPreferences, type Preferences, userJsFile } from '../../app/platform/firefox-preferences.ts';
+import { accountPreferences, type Preferences, userJsFile } from '../../app/platform/firefox/firefox-preferences.ts';
 import { type OpenedFirefox, openByCommand } from './firefox-command.ts';
 import { type FirefoxInternals, internalsOf } from './firefox-internals.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { LOG_FOLDERS, type LogFolders } from '../../app/host/log-agent/folders.ts';
 import { prepareLogAgent } from '../../app/host/log-agent/prepare.ts';
 import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
-import type { Log } from '../../app/platform/log.ts';
+import type { Log } from '../../app/platform/log/log.ts';
 import { installEnvironment } from '../test-environment.ts';
 import { until } from '../waiting.ts';
 import { envelopeOf, type RelpServer, startRelpServer } from './relp-server.ts';

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify';
 import { encodeQR } from 'qr';
 import * as z from 'zod';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { OperatorWriter } from '../../storage/commands/table.ts';
 import { describeFailure, describeSuccess, readResetWarning, sendAccountAction } from '../users/account-actions.ts';
 import { ACCOUNT_ACTIONS, type Account, type AccountAction, type ActionResult, type UserPage } from './api.ts';

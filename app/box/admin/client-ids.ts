@@ -1,8 +1,8 @@
 /** Names the client of an admin request in the log, so that the operator can tell their own actions from an attacker's. */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { clientIp } from '../../platform/client-ip.ts';
-import { hmacSha256Text } from '../../platform/hmac.ts';
+import { hmacSha256Text } from '../../platform/crypto/hmac.ts';
+import { clientIp } from '../../platform/http/client-ip.ts';
 import { hashOf } from './token-file.ts';
 
 const CLIENT_HASH_CHARACTERS = 12;

@@ -2,9 +2,9 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { escapeHtml } from '../../platform/escape-html.ts';
-import { sha256 } from '../../platform/hmac.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
+import { sha256 } from '../../platform/crypto/hmac.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
+import { escapeHtml } from '../../platform/text/escape-html.ts';
 import { documentHtml } from '../../services/webhead/pages/html.ts';
 import { adminUrlOf } from './token-file.ts';
 

@@ -3,8 +3,8 @@
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { LRUCache } from 'lru-cache';
-import { clientIp } from '../../platform/client-ip.ts';
 import { DAY_MS } from '../../platform/durations.ts';
+import { clientIp } from '../../platform/http/client-ip.ts';
 import type { RejectedUser } from './api.ts';
 
 /** Anyone with an account can add an entry. A user who was pushed out returns with their next attempt to sync. */

@@ -3,7 +3,7 @@
 import type { FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { isNewEmailAddress } from '../../domain/accounts/email-address.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { clientFields } from './client-ids.ts';
 
 /** Each listed user costs a few queries and a call to the storage service. */

@@ -3,11 +3,11 @@
 import type { RequestListener } from 'node:http';
 import type { FastifyError, FastifyInstance } from 'fastify';
 import * as z from 'zod';
-import { explain } from '../../platform/explain.ts';
-import { createHttpServer } from '../../platform/http-server.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
+import { createHttpServer } from '../../platform/http/http-server.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
+import { explain } from '../../platform/text/explain.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { assignClientIds, type ClientIdOptions, clientFields, sessionOf } from './client-ids.ts';
 import type { AdminPage } from './page.ts';

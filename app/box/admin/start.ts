@@ -3,9 +3,9 @@
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
-import { hkdfSha256 } from '../../platform/hmac.ts';
-import { readPairSecrets } from '../../platform/secrets.ts';
+import { hkdfSha256 } from '../../platform/crypto/hmac.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
+import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import { readDbwriterConfig } from '../../services/dbwriter/config.ts';
 import { openTransport } from '../../services/dbwriter/mails/transport.ts';
 import { NODE_COMMANDS, OPERATOR_COMMANDS } from '../../storage/commands/table.ts';

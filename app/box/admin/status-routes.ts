@@ -3,8 +3,8 @@
 import { statfs } from 'node:fs/promises';
 import type { FastifyInstance } from 'fastify';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import type { Log } from '../../platform/log.ts';
-import { outsideRequests } from '../../platform/request-id.ts';
+import { outsideRequests } from '../../platform/http/request-id.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { readVersion } from '../../platform/version.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { BackupScheduler } from '../backups/scheduler.ts';

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { AllowListUnchanged, setAllowed } from '../users/allow-list.ts';
 import { NotesUnavailable, readNotes, type UserNotes, writeNote } from '../users/notes.ts';

@@ -6,10 +6,10 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { sha256 } from '../../platform/crypto/hmac.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
-import { sha256 } from '../../platform/hmac.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret, SecretUnavailable } from '../../platform/settings/secrets.ts';
 import { withFileLock } from '../data-folder/file-lock.ts';
 
 export const ADMIN_TOKEN_FILE = 'admin-token.json';

@@ -2,8 +2,8 @@
 
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { explain } from '../../platform/explain.ts';
-import { describeFileError, ignoreMissing } from '../../platform/file-errors.ts';
+import { describeFileError, ignoreMissing } from '../../platform/files/file-errors.ts';
+import { explain } from '../../platform/text/explain.ts';
 import { readEntry } from './archive.ts';
 import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, parseManifest } from './manifest.ts';
 

@@ -6,11 +6,11 @@
 
 import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { flushToDisk } from '../../platform/atomic-file.ts';
-import { ignoreMissing } from '../../platform/file-errors.ts';
-import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
-import type { Log } from '../../platform/log.ts';
-import { nextSteadyTime, type Uptime } from '../../platform/steady-clock.ts';
+import { flushToDisk } from '../../platform/files/atomic-file.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
+import { chownFromRoot, ownerOfFolder } from '../../platform/files/file-owner.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { nextSteadyTime, type Uptime } from '../../platform/time/steady-clock.ts';
 import { readManifest } from '../archive/archive.ts';
 import { describeExposure } from '../archive/disk.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { constants, setPriority } from 'node:os';
 import { dirname } from 'node:path';
-import { terminateProcess } from '../../platform/child.ts';
+import { terminateProcess } from '../../platform/process/child.ts';
 import { forkRole } from '../processes/role-process.ts';
 
 const NODE_FLAGS = ['--optimize-for-size', '--max-semi-space-size=1'];

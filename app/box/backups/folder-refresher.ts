@@ -1,8 +1,8 @@
 /** Rereads the backup folder for a status request, without letting a sleeping or hung disk block the caller. */
 
-import { singleFlight, withTimeout } from '../../platform/bounded-calls.ts';
-import { explain } from '../../platform/explain.ts';
-import { describeFileError, isFileError } from '../../platform/file-errors.ts';
+import { singleFlight, withTimeout } from '../../platform/concurrency/bounded-calls.ts';
+import { describeFileError, isFileError } from '../../platform/files/file-errors.ts';
+import { explain } from '../../platform/text/explain.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import type { BackupStatus } from './status.ts';
 

@@ -3,7 +3,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { ignoreMissing } from '../../platform/file-errors.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
 import { measureFreeSpace } from '../archive/disk.ts';
 import { DATABASES } from '../data-folder/layout.ts';
 

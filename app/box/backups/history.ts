@@ -7,8 +7,8 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Log } from '../../platform/log.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { withFileLock } from '../data-folder/file-lock.ts';
 
 export const BACKUP_HISTORY_FILE = 'scheduled-backups.json';

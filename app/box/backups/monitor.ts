@@ -1,7 +1,7 @@
 /** Tells an uptime monitor whether the backups have a problem. The URL is public, so it reveals nothing else. */
 
 import type { RequestListener } from 'node:http';
-import { cachedCall } from '../../platform/bounded-calls.ts';
+import { cachedCall } from '../../platform/concurrency/bounded-calls.ts';
 import type { BackupScheduler } from './scheduler.ts';
 import type { BackupStatus } from './status.ts';
 

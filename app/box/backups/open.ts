@@ -1,9 +1,9 @@
 /** Sets up the backups of a box (the single-host deployment) from its configuration. */
 
 import { join } from 'node:path';
-import { ConfigError } from '../../platform/config.ts';
-import type { Log } from '../../platform/log.ts';
-import { readUptime } from '../../platform/steady-clock.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { ConfigError } from '../../platform/settings/config.ts';
+import { readUptime } from '../../platform/time/steady-clock.ts';
 import { trackFiles } from '../../storage/sqlite-open-files.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../data-folder/layout.ts';
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../options/config.ts';

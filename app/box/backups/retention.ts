@@ -1,7 +1,7 @@
 /** Decides which scheduled backups to keep. Days and weeks are those of the steady clock, in the host's time zone. */
 
 import { DAY_MS } from '../../platform/durations.ts';
-import { type ClockReading, steadyTimeOf } from '../../platform/steady-clock.ts';
+import { type ClockReading, steadyTimeOf } from '../../platform/time/steady-clock.ts';
 import { isIncomplete } from './names.ts';
 
 /** How many backups are kept that were not the first of their day. */

@@ -1,8 +1,8 @@
 /** Runs the backups of a box (the single-host deployment): every night, on request, and before a migration. */
 
 import { HOUR_MS } from '../../platform/durations.ts';
-import type { Log } from '../../platform/log.ts';
-import type { Uptime } from '../../platform/steady-clock.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { Uptime } from '../../platform/time/steady-clock.ts';
 import { DataFolderRefused } from '../data-folder/data-folder.ts';
 import type { Stoppable } from '../processes/shutdown.ts';
 import type { BackupFolder } from './backup-folder.ts';

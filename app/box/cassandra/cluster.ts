@@ -20,9 +20,9 @@ import {
 import { writeConfiguration } from '../../cassandra/node/configuration/files.ts';
 import { JAVA_ARGUMENTS_FILE, renderNode } from '../../cassandra/node/configuration/render.ts';
 import { managementUrl } from '../../cassandra/node/management/client.ts';
-import { type Child, startChild } from '../../platform/child.ts';
-import type { Log } from '../../platform/log.ts';
-import { systemClock } from '../../platform/waiting.ts';
+import { systemClock } from '../../platform/concurrency/waiting.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { type Child, startChild } from '../../platform/process/child.ts';
 import { enableSecurity } from '../../storage/cassandra/security-gate.ts';
 import { makePrivate } from '../data-folder/data-folder.ts';
 import { STOP_TIMEOUT_MS, startDatabase, stopLeftoverDatabase } from '../processes/database-process.ts';

@@ -10,7 +10,7 @@ import {
 } from '../../cassandra/admin/logins.ts';
 import type { NodeSecret } from '../../cassandra/node/configuration/node-secret.ts';
 import { certifiedKeySchema, createCa, createNodeCertificate } from '../../platform/certificates/certificates.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import { readOrCreateSecret } from '../data-folder/folder-secrets.ts';
 
 const PASSWORD_BYTES = 32;

@@ -6,8 +6,8 @@
 import { statSync } from 'node:fs';
 import { access, chmod, constants, mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { chownFromRoot, ownerOfFolder } from '../../platform/file-owner.ts';
-import { secretFilePath } from '../../platform/secrets.ts';
+import { chownFromRoot, ownerOfFolder } from '../../platform/files/file-owner.ts';
+import { secretFilePath } from '../../platform/settings/secrets.ts';
 import { LockHeld } from '../../storage/sql/dialect/sqlite.ts';
 import { keepLocked } from './file-lock.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';

@@ -1,7 +1,7 @@
 /** Locks that a running box (the single-host deployment) shares with commands and other boxes. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { retry } from '../../platform/waiting.ts';
+import { retry } from '../../platform/concurrency/waiting.ts';
 import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { trackFiles } from '../../storage/sqlite-open-files.ts';
 

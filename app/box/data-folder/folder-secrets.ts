@@ -8,8 +8,8 @@ import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as z from 'zod';
 import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { isSecretMode, writeSecretFile } from '../../platform/secret-file.ts';
-import { createPairSecrets, pairSecrets, readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
+import { isSecretMode, writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { createPairSecrets, pairSecrets, readJsonSecret, SecretUnavailable } from '../../platform/settings/secrets.ts';
 import { createKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts';
 import { createKeySet, keySetSchema } from '../../services/keysigner/key-set.ts';
 

@@ -5,7 +5,7 @@
 
 import { accessSync, constants, existsSync, lstatSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { ignoreMissing } from '../../platform/file-errors.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
 
 export const ACCOUNTS_FILE = 'accounts.sqlite';
 export const RECORDS_FILE = 'records.sqlite';

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { writeSecretFile } from '../../platform/secret-file.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import type { SecretReferences } from './folder-secrets.ts';
 
 /** The file's name in the data folder of a box. */

@@ -5,7 +5,7 @@
 
 import { chmodSync, existsSync, lchownSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isRoot, ownerOfFolder } from '../../platform/file-owner.ts';
+import { isRoot, ownerOfFolder } from '../../platform/files/file-owner.ts';
 import { DATABASES, realPathOf, replacementMethod } from './layout.ts';
 
 const GROUP_WRITE = 0o020;

@@ -31,8 +31,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { flushToDiskSync, replaceFileSync } from '../../platform/atomic-file.ts';
-import { isRoot } from '../../platform/file-owner.ts';
+import { flushToDiskSync, replaceFileSync } from '../../platform/files/atomic-file.ts';
+import { isRoot } from '../../platform/files/file-owner.ts';
 import { DATABASES, isLink, realPathOf, replacementMethod, SIDE_FILE_SUFFIXES } from './layout.ts';
 import { assertWritable, findServiceOwner, isReadOnly, makeFolder, type Owner, setOwner } from './ownership.ts';
 

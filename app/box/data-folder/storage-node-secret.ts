@@ -9,8 +9,8 @@ import {
   withNewNodeSecret,
   withNodeSecret,
 } from '../../domain/assignments/signing-secret.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret, secretFilePath } from '../../platform/settings/secrets.ts';
 import type { DataFolder } from './data-folder.ts';
 import { OLD_NODE_SECRETS_MARKER } from './replacing.ts';
 

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { SignUpPolicy } from '../../domain/assignments/admission.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import { EMPTY_ALLOW_LIST, readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
 import { correctMode, isPresent } from '../data-folder/folder-secrets.ts';
 import { ALLOWED_USERS_FILE } from './external-accounts-files.ts';

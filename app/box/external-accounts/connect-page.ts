@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Preferences } from '../../platform/firefox-preferences.ts';
+import type { Preferences } from '../../platform/firefox/firefox-preferences.ts';
 import { type ConnectTexts, connectInstructions } from '../../services/webhead/pages/connect.ts';
 import { code } from '../../services/webhead/pages/connect-files.ts';
 import { documentHtml } from '../../services/webhead/pages/html.ts';

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 
 /** A cache of the public keys with which the token server verifies the accounts service's OAuth tokens. */
 export const ACCOUNTS_KEYS_FILE = 'accounts-keys.json';

@@ -5,8 +5,8 @@
 
 import type { SignUpPolicy } from '../../domain/assignments/admission.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret, secretFilePath } from '../../platform/settings/secrets.ts';
 import type { FolderContents } from '../data-folder/data-checks.ts';
 import { type DataFolder, DataFolderInvalid } from '../data-folder/data-folder.ts';
 import { accountsServiceOf, MOZILLA_USERS_HOST } from '../options/accounts-service.ts';

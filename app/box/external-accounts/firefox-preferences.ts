@@ -1,7 +1,7 @@
 /** Builds the preferences that point Firefox at a box (the single-host deployment) with external accounts. */
 
 import * as z from 'zod';
-import { accountPreferences, type Preferences } from '../../platform/firefox-preferences.ts';
+import { accountPreferences, type Preferences } from '../../platform/firefox/firefox-preferences.ts';
 import { MOZILLA_ACCOUNTS } from '../options/accounts-service.ts';
 
 /** The two servers that Firefox must be pointed at. The box returns this object as JSON from its root URL. */

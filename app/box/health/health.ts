@@ -3,8 +3,8 @@
  * and includes them in `/__heartbeat__`.
  */
 
-import { cachedCall, singleFlight } from '../../platform/bounded-calls.ts';
-import type { Log } from '../../platform/log.ts';
+import { cachedCall, singleFlight } from '../../platform/concurrency/bounded-calls.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { serveOnLoopback } from '../network/loopback-server.ts';
 
 /** How long the results are cached. */

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { realpath, stat, statfs } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { basename } from 'node:path';
-import { singleFlight } from '../../platform/bounded-calls.ts';
-import type { Log } from '../../platform/log.ts';
-import { DURATION_METRIC, isMetricsReport, REQUESTS_METRIC } from '../../platform/prometheus.ts';
+import { singleFlight } from '../../platform/concurrency/bounded-calls.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { DURATION_METRIC, isMetricsReport, REQUESTS_METRIC } from '../../platform/metrics/prometheus.ts';
 import { hasProblem } from '../backups/monitor.ts';
 import type { BackupScheduler } from '../backups/scheduler.ts';
 

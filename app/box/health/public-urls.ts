@@ -5,8 +5,8 @@
 
 import type { IncomingMessage } from 'node:http';
 import { HOUR_MS, MINUTE_MS } from '../../platform/durations.ts';
-import { privateCaAdvice } from '../../platform/extra-ca.ts';
-import type { Log } from '../../platform/log.ts';
+import { privateCaAdvice } from '../../platform/http/extra-ca.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { BoxConfig } from '../options/config.ts';
 import { hasPublicStorageUrl } from '../plan/built-in-storage.ts';
 import type { BoxPlan } from '../plan/roles.ts';

@@ -7,9 +7,9 @@
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createLineSplitter } from '../../platform/line-splitter.ts';
-import { createLogger, type Log, logsFolder } from '../../platform/log.ts';
-import { BOX_LOGS_FOLDER } from '../../platform/log-segments.ts';
+import { createLineSplitter } from '../../platform/log/line-splitter.ts';
+import { createLogger, type Log, logsFolder } from '../../platform/log/log.ts';
+import { BOX_LOGS_FOLDER } from '../../platform/log/log-segments.ts';
 import { createRotatingLog } from './rotating-log.ts';
 
 /**

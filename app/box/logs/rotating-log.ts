@@ -2,7 +2,7 @@
 
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { createSegmentWriter } from '../../platform/log-segments.ts';
+import { createSegmentWriter } from '../../platform/log/log-segments.ts';
 
 const BYTES_MAX = 256 * 2 ** 20;
 /** The log is split into this many files, so that old lines can be deleted one file at a time. */

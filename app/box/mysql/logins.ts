@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { sql } from 'kysely';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import { logInToMysql } from '../../storage/mysql/connection-file.ts';
 import { ERRNO, hasErrno, type MysqlError } from '../../storage/mysql/errors.ts';
 import { fixFor } from '../../storage/mysql/fixes.ts';

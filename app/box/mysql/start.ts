@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
-import type { Child } from '../../platform/child.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { Child } from '../../platform/process/child.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { incompleteMysql } from '../../storage/mysql/completeness.ts';
 import { MysqlUnreachable } from '../../storage/mysql/connection-file.ts';

@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
-import { localUrlHost, withoutBrackets } from '../../platform/addresses.ts';
 import { type CertificateIdentity, createCa, createNodeCertificate } from '../../platform/certificates/certificates.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
+import { localUrlHost, withoutBrackets } from '../../platform/http/addresses.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { makePrivate } from '../data-folder/data-folder.ts';
 
 const RENEW_BEFORE_MS = 30 * 86_400_000;

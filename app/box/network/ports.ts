@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
-import { retry } from '../../platform/waiting.ts';
+import { retry } from '../../platform/concurrency/waiting.ts';
 import { LOOPBACK } from './listening.ts';
 
 /** How long to wait for a busy port. Child processes left over from a killed run take a moment to exit. */

@@ -6,8 +6,8 @@
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 
 export const LOCAL_STORAGE_FILE = 'local-storage.json';
 

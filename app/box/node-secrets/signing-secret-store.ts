@@ -4,9 +4,9 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { datedSecrets } from '../../domain/assignments/node-secrets.ts';
 import { nodeCopyOf, type SigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { isAwsError, timeoutOptions, withClient } from '../../platform/aws.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../platform/aws/aws.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret, secretFilePath } from '../../platform/settings/secrets.ts';
 
 const FILE_PREFIX = 'file:';
 const SECRETS_MANAGER_PREFIX = 'secretsmanager:';

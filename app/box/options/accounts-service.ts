@@ -1,8 +1,8 @@
 /** The accounts service that `--accounts` names. `picl-idp/cdk` bundles this file, so it must import no server code. */
 
 import * as z from 'zod';
-import { isLoopback, withoutBrackets } from '../../platform/addresses.ts';
-import { pastedUrl } from '../../platform/setting-types.ts';
+import { isLoopback, withoutBrackets } from '../../platform/http/addresses.ts';
+import { pastedUrl } from '../../platform/settings/setting-types.ts';
 
 /** The value of `--accounts` for Mozilla's service, which Firefox uses by default. */
 export const MOZILLA_ACCOUNTS = 'mozilla';

@@ -9,9 +9,9 @@ import { relative } from 'node:path';
 import * as z from 'zod';
 import { nonEmptySignUpSettings } from '../../domain/accounts/sign-up-policy.ts';
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
-import { isLoopback, isLoopbackUrl, localUrlHost } from '../../platform/addresses.ts';
-import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/config.ts';
-import { decodeRoutePath } from '../../platform/path-prefix.ts';
+import { isLoopback, isLoopbackUrl, localUrlHost } from '../../platform/http/addresses.ts';
+import { decodeRoutePath } from '../../platform/http/path-prefix.ts';
+import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
 import { BOX_OPTIONS } from './option-table.ts';
 
 type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };

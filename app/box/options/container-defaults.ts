@@ -1,7 +1,7 @@
 /** The defaults of `start --container`, the image's command, with which a public server needs only `BOX_URL`. */
 
 import { resolve } from 'node:path';
-import { ConfigError, type Environment } from '../../platform/config.ts';
+import { ConfigError, type Environment } from '../../platform/settings/config.ts';
 import { BOX_OPTIONS } from './option-table.ts';
 
 export const CONTAINER_OPTION = '--container';

@@ -23,7 +23,7 @@ import {
   sesConfigurationSet,
   text,
   userJson,
-} from '../../platform/setting-types.ts';
+} from '../../platform/settings/setting-types.ts';
 import { accountsSetting } from './accounts-service.ts';
 import { parseSmtpServer, type SmtpServer } from './smtp-server.ts';
 

@@ -6,8 +6,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { ConfigError, type Environment } from '../../platform/config.ts';
-import { redactArguments } from '../../platform/redact.ts';
+import { ConfigError, type Environment } from '../../platform/settings/config.ts';
+import { redactArguments } from '../../platform/settings/redact.ts';
 import { type BoxConfig, readBoxConfig } from './config.ts';
 import { CONTAINER_OPTION, withContainerDefaults } from './container-defaults.ts';
 import { OPTION_GROUPS, OTHER_OPTIONS_HEADING } from './option-groups.ts';

@@ -1,7 +1,7 @@
 /** Parses an SMTP server given as a host name, an IP address or a URL, with an optional port. */
 
 import { isIPv6 } from 'node:net';
-import { hasPastedPunctuation, isHostName, isLoopback, withoutBrackets } from '../../platform/addresses.ts';
+import { hasPastedPunctuation, isHostName, isLoopback, withoutBrackets } from '../../platform/http/addresses.ts';
 
 export interface SmtpServer {
   /** Has no trailing dot. International names are in Punycode. */

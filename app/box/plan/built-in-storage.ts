@@ -6,7 +6,7 @@
  */
 
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
-import { localUrlHost } from '../../platform/addresses.ts';
+import { localUrlHost } from '../../platform/http/addresses.ts';
 import type { StorageHistory } from '../data-folder/storage-history.ts';
 import { LOOPBACK, usesOwnPort } from '../network/listening.ts';
 import { NO_PORT, type RequestedPort } from '../network/ports.ts';

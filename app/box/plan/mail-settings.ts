@@ -2,7 +2,7 @@
  * Builds the email settings of a box (the single-host deployment) for SES, an SMTP server or the development mail sink.
  */
 
-import { isLoopback } from '../../platform/addresses.ts';
+import { isLoopback } from '../../platform/http/addresses.ts';
 import { LOOPBACK } from '../network/listening.ts';
 import type { BoxPorts } from '../network/ports.ts';
 import type { BoxConfig } from '../options/config.ts';

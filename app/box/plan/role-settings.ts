@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import { DAY_MS } from '../../platform/durations.ts';
-import { PUBLIC_CONNECTIONS_MAX } from '../../platform/public-port.ts';
+import { PUBLIC_CONNECTIONS_MAX } from '../../platform/http/public-port.ts';
 import { MYSQL_DEFAULTS } from '../../storage/settings.ts';
 import type { CassandraConnection } from '../cassandra/cluster.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';

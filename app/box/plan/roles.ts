@@ -3,8 +3,8 @@
  * `role-settings.ts` builds the environment variables of each role.
  */
 
-import { localUrlHost } from '../../platform/addresses.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
+import { localUrlHost } from '../../platform/http/addresses.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
 import type { CassandraConnection } from '../cassandra/cluster.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
 import type { ExternalAccounts } from '../external-accounts/firefox-preferences.ts';

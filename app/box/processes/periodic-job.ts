@@ -1,9 +1,9 @@
 /** Runs a child process periodically. */
 
 import type { ChildProcess } from 'node:child_process';
-import { type Child, terminateProcess, trySpawn } from '../../platform/child.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
+import { type Child, terminateProcess, trySpawn } from '../../platform/process/child.ts';
 
 interface PeriodicJobOptions {
   readonly name: string;

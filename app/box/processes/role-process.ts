@@ -5,8 +5,8 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { EXIT_CONFIG } from '../../platform/lifecycle.ts';
-import { nodeProgram } from '../../platform/node-program.ts';
+import { EXIT_CONFIG } from '../../platform/process/lifecycle.ts';
+import { nodeProgram } from '../../platform/process/node-program.ts';
 
 const STANDARD_ERROR = 2;
 

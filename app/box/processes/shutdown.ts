@@ -1,7 +1,7 @@
 /** Ends the process of a box (the single-host deployment) on a signal or an uncaught error. No service does that itself. */
 
-import type { Child } from '../../platform/child.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { Child } from '../../platform/process/child.ts';
 
 export const EXIT_FAILURE = 1;
 /** Ctrl-C arrives twice under npm: from the terminal, and forwarded. Only a later signal aborts the shutdown. */

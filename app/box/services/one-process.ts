@@ -1,18 +1,18 @@
 /** Runs all services of a box (the single-host deployment) in the box's own process. */
 
-import { withTimeout } from '../../platform/bounded-calls.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
+import type { PortSharing } from '../../platform/http/main-port.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { summarizeSuppressedLines } from '../../platform/log/log-limit.ts';
+import { logMetrics } from '../../platform/metrics/metrics.ts';
+import { enableRequestReports } from '../../platform/metrics/prometheus.ts';
 import {
   type HttpService,
   type RunningService,
   type ServiceContext,
   SHUTDOWN_TIMEOUT_MS,
-} from '../../platform/lifecycle.ts';
-import type { Log } from '../../platform/log.ts';
-import { summarizeSuppressedLines } from '../../platform/log-limit.ts';
-import type { PortSharing } from '../../platform/main-port.ts';
-import { logMetrics } from '../../platform/metrics.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
-import { enableRequestReports } from '../../platform/prometheus.ts';
+} from '../../platform/process/lifecycle.ts';
 import type { Role } from '../plan/roles.ts';
 import type { RoleRunner, RunnerContext } from './role-runner.ts';
 

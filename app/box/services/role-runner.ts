@@ -1,7 +1,7 @@
 /** What `one-process.ts` and `separate-processes.ts` have in common: the two ways to run the services of a box. */
 
 import type { RequestListener } from 'node:http';
-import type { PortSharing } from '../../platform/main-port.ts';
+import type { PortSharing } from '../../platform/http/main-port.ts';
 import type { Admin } from '../admin/start.ts';
 import type { Output } from '../logs/output.ts';
 import type { BoxCertificate } from '../network/certificate.ts';

@@ -1,11 +1,11 @@
 /** Runs each service of a box (the single-host deployment) as a child process, and restarts it when it exits. */
 
 import { join } from 'node:path';
-import { startChild } from '../../platform/child.ts';
-import { FORWARDING_VARIABLE, type Forwarding, forwardingOf } from '../../platform/forwarding.ts';
-import { EXIT_CONFIG } from '../../platform/lifecycle.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
-import { METRICS_SERVICE_VARIABLE } from '../../platform/prometheus.ts';
+import { FORWARDING_VARIABLE, type Forwarding, forwardingOf } from '../../platform/http/forwarding.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
+import { METRICS_SERVICE_VARIABLE } from '../../platform/metrics/prometheus.ts';
+import { startChild } from '../../platform/process/child.ts';
+import { EXIT_CONFIG } from '../../platform/process/lifecycle.ts';
 import { serveOnLoopback } from '../network/loopback-server.ts';
 import { optional } from '../options/optional.ts';
 import type { Role } from '../plan/roles.ts';

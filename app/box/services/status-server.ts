@@ -5,9 +5,9 @@
 
 import { join } from 'node:path';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { createHttpServer, tlsFiles } from '../../platform/http-server.ts';
-import type { PortSharing } from '../../platform/main-port.ts';
-import { rootPaths } from '../../platform/path-prefix.ts';
+import { createHttpServer, tlsFiles } from '../../platform/http/http-server.ts';
+import type { PortSharing } from '../../platform/http/main-port.ts';
+import { rootPaths } from '../../platform/http/path-prefix.ts';
 import { createConnectPage } from '../external-accounts/connect-page.ts';
 import type { ExternalAccounts } from '../external-accounts/firefox-preferences.ts';
 import { type CheckHealth, failingNames } from '../health/health.ts';

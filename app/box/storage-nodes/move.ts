@@ -10,10 +10,10 @@
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { signingSecretSchema, withMovedNodeSecrets } from '../../domain/assignments/signing-secret.ts';
-import type { Log } from '../../platform/log.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret, secretFilePath } from '../../platform/secrets.ts';
-import { retry } from '../../platform/waiting.ts';
+import { retry } from '../../platform/concurrency/waiting.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret, secretFilePath } from '../../platform/settings/secrets.ts';
 import { addPendingAddress, deleteOtherAddresses } from '../../services/syncstorage/store/addresses.ts';
 import type { NodeRecord } from '../../storage/assignment-ports.ts';
 import { moveNode } from '../../storage/move-node.ts';

@@ -6,11 +6,11 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { ignoreMissing } from '../../platform/file-errors.ts';
-import type { Log } from '../../platform/log.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readPairSecrets } from '../../platform/secrets.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import { NODE_COMMANDS, type NodeWriter } from '../../storage/commands/table.ts';
 import { createRemoteWriter } from '../../storage/remote/writer.ts';
 

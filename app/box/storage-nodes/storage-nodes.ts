@@ -6,10 +6,10 @@
 import { createInterface } from 'node:readline';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { pendingSecrets, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import type { Child } from '../../platform/child.ts';
 import { MINUTE_MS } from '../../platform/durations.ts';
-import type { Log } from '../../platform/log.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { Child } from '../../platform/process/child.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import type { LocalStorage } from '../node-secrets/local-storage.ts';
 import { startPeriodicJob } from '../processes/periodic-job.ts';
 import { forkRole } from '../processes/role-process.ts';

@@ -1,6 +1,6 @@
 /** The operator's actions on a local account, and their results in words. `picl-idp accounts` and the admin page share them. */
 
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import type { OperatorWriter } from '../../storage/commands/table.ts';
 import { describeResetEffect } from './reset-effect.ts';
 

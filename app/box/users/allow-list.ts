@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { thunderbirdUser } from '../../domain/assignments/account-users.ts';
 import type { SignUpPolicy } from '../../domain/assignments/admission.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withFileLock } from '../data-folder/file-lock.ts';

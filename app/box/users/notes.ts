@@ -3,9 +3,9 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { ignoreMissing } from '../../platform/file-errors.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { decodeText, parseUserJson } from '../../platform/user-json.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { decodeText, parseUserJson } from '../../platform/settings/user-json.ts';
 import { sizeLimitFor } from '../archive/manifest.ts';
 import { withFileLock } from '../data-folder/file-lock.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { decideAdmission, type SignUpPolicy } from '../../domain/assignments/admission.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { foldCase } from '../../platform/fold-case.ts';
+import { foldCase } from '../../platform/text/fold-case.ts';
 import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { expectsAllowList, readSignUpPolicy, SIGN_UP_FILE } from '../external-accounts/access-files.ts';

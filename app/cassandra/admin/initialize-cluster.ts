@@ -3,8 +3,8 @@
  * rerun.
  */
 
-import { waitForCondition } from '../../platform/wait-for-condition.ts';
-import { type Clock, retry } from '../../platform/waiting.ts';
+import { waitForCondition } from '../../platform/concurrency/wait-for-condition.ts';
+import { type Clock, retry } from '../../platform/concurrency/waiting.ts';
 import { ClosedForMove } from '../../storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../storage/move-marker.ts';

@@ -5,7 +5,7 @@
 
 import * as z from 'zod';
 import { tag } from '../../host/boot/config.ts';
-import { type Environment, readConfig } from '../../platform/config.ts';
+import { type Environment, readConfig } from '../../platform/settings/config.ts';
 import {
   absolutePath,
   fixedPort,
@@ -16,7 +16,7 @@ import {
   regionName,
   secretReference,
   text,
-} from '../../platform/setting-types.ts';
+} from '../../platform/settings/setting-types.ts';
 
 const SEEDS_MAX = 12;
 

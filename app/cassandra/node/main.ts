@@ -2,10 +2,10 @@
 
 import { Command } from 'commander';
 import { AttachError } from '../../host/boot/attach-error.ts';
-import { ConfigError } from '../../platform/config.ts';
-import { EXIT_CONFIG } from '../../platform/lifecycle.ts';
-import { createLogger } from '../../platform/log.ts';
-import { SecretUnavailable } from '../../platform/secrets.ts';
+import { createLogger } from '../../platform/log/log.ts';
+import { EXIT_CONFIG } from '../../platform/process/lifecycle.ts';
+import { ConfigError } from '../../platform/settings/config.ts';
+import { SecretUnavailable } from '../../platform/settings/secrets.ts';
 import { createNodeCommands } from './commands/command-line.ts';
 import { ParametersRefused } from './commands/table.ts';
 import { readCassandraNodeConfig } from './config.ts';

@@ -7,11 +7,11 @@ import {
   readResetWarning,
   sendAccountAction,
 } from '../../box/users/account-actions.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { askYesNo } from '../../platform/terminal/ask.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import type { OperatorWriter } from '../../storage/commands/table.ts';
-import { askYesNo } from '../ask.ts';
 import { type TargetOptions, withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 import { formatAccount, formatTime } from './list.ts';
 
 const PURGE_NOTE = '. If its Sync data is on an external storage node, `picl-idp purge` removes it';

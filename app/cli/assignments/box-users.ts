@@ -3,10 +3,10 @@
 import { resolve } from 'node:path';
 import { setAllowed } from '../../box/users/allow-list.ts';
 import { type ListedUser, listAllUsers, readAccessRules, UNKNOWN_POLICY } from '../../box/users/sync-users.ts';
+import type { Output } from '../../platform/terminal/output.ts';
+import { alignedLines } from '../../platform/terminal/table-lines.ts';
 import { formatSize } from '../accounts/list.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import type { Output } from '../options.ts';
-import { alignedLines } from '../table-lines.ts';
 
 interface BoxOptions {
   readonly data: string;

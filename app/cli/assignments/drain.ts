@@ -1,12 +1,12 @@
 /** `picl-idp nodes drain`: unassigns the users of a storage node at a limited rate. */
 
 import { setTimeout } from 'node:timers/promises';
-import { retry } from '../../platform/waiting.ts';
+import { retry } from '../../platform/concurrency/waiting.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../../platform/terminal/output.ts';
 import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 
 /** A pass finds only the users who arrived during the previous one, so the second or third finds none. */

@@ -3,7 +3,7 @@
 import { InvalidArgumentError } from 'commander';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { MAX_NODE_URL_LENGTH } from '../../domain/assignments/services.ts';
-import { hasMistypedScheme, hasPastedPunctuation } from '../../platform/addresses.ts';
+import { hasMistypedScheme, hasPastedPunctuation } from '../../platform/http/addresses.ts';
 
 const MAX_USER_ADDRESS_LENGTH = 255;
 /** Matches an account's uid, and its service user ids with or without the host. */

@@ -1,8 +1,8 @@
 /** Options and output helpers shared by the `nodes` and `users` commands. */
 
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { TargetOptions } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 
 export interface ServiceOptions extends TargetOptions {
   readonly service: string;

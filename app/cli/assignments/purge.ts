@@ -9,9 +9,9 @@ import { readSigningSecret } from '../../box/node-secrets/signing-secret-store.t
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { DAY_MS } from '../../platform/durations.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../../platform/terminal/output.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { findLocalStorage, withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import type { ServiceOptions } from './outcomes.ts';
 
 interface PurgeOptions extends ServiceOptions {

@@ -1,10 +1,10 @@
 /** `picl-idp nodes reset`: gives all users of a storage node new, empty storage, so that their devices upload again. */
 
-import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/password-advice.ts';
+import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/firefox/password-advice.ts';
+import { askYesNo } from '../../platform/terminal/ask.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
 import type { NodeRecord } from '../../storage/assignment-ports.ts';
-import { askYesNo } from '../ask.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 
 interface ResetOptions extends ServiceOptions {

@@ -10,8 +10,8 @@ import { changeNodeSecrets, findNodeCopy, readSigningSecret } from '../../box/no
 import { datedSecrets, formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { pendingSecrets, withNewNodeSecret } from '../../domain/assignments/signing-secret.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../../platform/terminal/output.ts';
 import { findLocalStorage, withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
 import { reloadMessage, secretInstructions } from './secret-instructions.ts';
 

@@ -4,10 +4,10 @@
  */
 
 import { keptUser, parseAccountUser, uidOfUser } from '../../domain/assignments/account-users.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 import { ACCOUNT_USER_ID } from './node-address.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 

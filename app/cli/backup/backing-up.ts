@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { packFiles } from '../../box/archive/archive.ts';
 import { checkFreeSpace, describeExposure, explainFullDisk, formatByteSize } from '../../box/archive/disk.ts';
 import { BackupRefused, quoteUntrusted } from '../../box/archive/manifest.ts';
-import { type Output, progressLine } from '../options.ts';
+import { type Output, progressLine } from '../../platform/terminal/output.ts';
 import { failuresOf } from './checking.ts';
 import { checkNewFile, type Destination, parseDestination, writeArchive } from './destination.ts';
 import { withWorkFolder } from './files.ts';

@@ -9,7 +9,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findSecretProblems } from '../../box/data-folder/folder-secrets.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-accounts-files.ts';
-import { readCopiedSecret } from '../../platform/secrets.ts';
+import { readCopiedSecret } from '../../platform/settings/secrets.ts';
 import { hasUsableAllowList } from './allow-list.ts';
 import { checkDatabases } from './database-checks.ts';
 import { readFolderKeyring } from './keyrings.ts';

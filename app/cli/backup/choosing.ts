@@ -3,8 +3,8 @@
 import { readEntry } from '../../box/archive/archive.ts';
 import { type ListedArchive, listArchives, type UnreadableArchive } from '../../box/archive/listing.ts';
 import { BACKUPS_FILE, BackupRefused } from '../../box/archive/manifest.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
-import { tableLines } from '../table-lines.ts';
+import { tableLines } from '../../platform/terminal/table-lines.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import { describeServer } from './restore-report.ts';
 import { containerAdvice, explainUnreadable } from './streams.ts';
 

@@ -5,7 +5,7 @@ import { rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { isLink } from '../../box/data-folder/layout.ts';
-import { flushToDiskSync } from '../../platform/atomic-file.ts';
+import { flushToDiskSync } from '../../platform/files/atomic-file.ts';
 import { isS3Url, uploadToS3 } from './s3.ts';
 import { PIPE, writeToStandardOutput } from './streams.ts';
 

@@ -8,8 +8,8 @@ import { basename, dirname, join } from 'node:path';
 import { BACKUPS_FILE } from '../../box/archive/manifest.ts';
 import { realPathOf } from '../../box/data-folder/layout.ts';
 import { assertWritable, findServiceOwner, setOwner } from '../../box/data-folder/ownership.ts';
-import { flushToDiskSync } from '../../platform/atomic-file.ts';
-import { ignoreMissing } from '../../platform/file-errors.ts';
+import { flushToDiskSync } from '../../platform/files/atomic-file.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 
 const ID_BYTES = 16;

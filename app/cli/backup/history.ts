@@ -3,8 +3,8 @@
 import { resolve } from 'node:path';
 import { readHistory, updateHistory, writeHistory } from '../../box/backups/history.ts';
 import { listNotices, withNoticesDismissed } from '../../box/backups/notices.ts';
-import { ignoreMissing } from '../../platform/file-errors.ts';
-import type { Output } from '../options.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
+import type { Output } from '../../platform/terminal/output.ts';
 
 interface DismissOptions {
   readonly data: string;

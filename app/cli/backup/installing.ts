@@ -8,9 +8,9 @@ import { ACCOUNTS_NOT_KEPT, type BackupManifest, isOfLocalAccounts } from '../..
 import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf, replacementMethod } from '../../box/data-folder/layout.ts';
 import { replaceData } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
+import { askYesNo } from '../../platform/terminal/ask.ts';
+import type { Output } from '../../platform/terminal/output.ts';
 import { toSyncTime } from '../../services/syncstorage/times.ts';
-import { askYesNo } from '../ask.ts';
-import type { Output } from '../options.ts';
 import { isUsableStore } from './accounts.ts';
 import { checkDatabases } from './database-checks.ts';
 import { checkpointDatabase } from './databases.ts';

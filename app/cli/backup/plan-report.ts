@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/data-folder/layout.ts';
 import { isThunderbirdUser } from '../../domain/assignments/account-users.ts';
 import { ownerOf } from '../../domain/assignments/token-payload.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { immutableUri } from './databases.ts';
 import { hasLog } from './inspecting.ts';

@@ -1,7 +1,7 @@
 /** Shows the progress of a backup or restore on a terminal. */
 
 import { formatByteSize } from '../../box/archive/disk.ts';
-import type { progressLine } from '../options.ts';
+import type { progressLine } from '../../platform/terminal/output.ts';
 
 /**
  * Returns a callback that accumulates progress and prints the percentage whenever it changes.

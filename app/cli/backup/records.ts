@@ -10,7 +10,7 @@
 import { randomBytes } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
 import * as z from 'zod';
-import { tryParseJson } from '../../platform/json-depth.ts';
+import { tryParseJson } from '../../platform/text/json-depth.ts';
 import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
 import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-history/schema.ts';
 import { carryHistories } from './password-history.ts';

@@ -1,8 +1,8 @@
 /** What `picl-idp restore` prints. */
 
 import type { BackupManifest } from '../../box/archive/manifest.ts';
-import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/password-advice.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../platform/firefox/password-advice.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import type { PlanSummary } from './plan-report.ts';
 import type { SavedPasswords } from './saved-passwords.ts';
 import type { PreparedRestore } from './staging.ts';

@@ -18,9 +18,12 @@ import {
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../box/data-folder/ownership.ts';
 import { discardStaging, newReplacedFolderName, replaceData, startStaging } from '../../box/data-folder/replacing.ts';
 import { adviseOnCopies } from '../../box/data-folder/rescued-copies.ts';
-import { flushToDiskSync } from '../../platform/atomic-file.ts';
-import { describeFileError } from '../../platform/file-errors.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { flushToDiskSync } from '../../platform/files/atomic-file.ts';
+import { describeFileError } from '../../platform/files/file-errors.ts';
+import { askYesNo } from '../../platform/terminal/ask.ts';
+import type { Output } from '../../platform/terminal/output.ts';
+import { tableLines } from '../../platform/terminal/table-lines.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import {
@@ -29,9 +32,6 @@ import {
   type RescuedCopy,
   setAsidePath,
 } from '../../storage/sqlite-rescued-copies.ts';
-import { askYesNo } from '../ask.ts';
-import type { Output } from '../options.ts';
-import { tableLines } from '../table-lines.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { withCleanup } from './files.ts';

@@ -11,9 +11,9 @@ import { type BackupManifest, BackupRefused } from '../../box/archive/manifest.t
 import { ACCOUNTS_FILE } from '../../box/data-folder/layout.ts';
 import { findServiceOwner } from '../../box/data-folder/ownership.ts';
 import { discardStaging, startStaging } from '../../box/data-folder/replacing.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { type Output, progressLine } from '../../platform/terminal/output.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
-import { type Output, progressLine } from '../options.ts';
 import { checkCopy, failuresOf } from './checking.ts';
 import { chooseArchive, type Inspection } from './choosing.ts';
 import { withCleanup } from './files.ts';

@@ -2,7 +2,7 @@
 
 import type { Readable } from 'node:stream';
 import type { CompletedPart, S3, StorageClass } from '@aws-sdk/client-s3';
-import { withClient, wrapAwsError } from '../../platform/aws.ts';
+import { withClient, wrapAwsError } from '../../platform/aws/aws.ts';
 
 /** S3 allows 10,000 parts, so an archive can have 312 GiB. One part is in memory at a time. */
 const PART_BYTES = 32 * 2 ** 20;

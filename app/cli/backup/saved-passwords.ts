@@ -2,7 +2,7 @@
 
 import { BACKUPS_FILE } from '../../box/archive/manifest.ts';
 import { RECORDS_FILE } from '../../box/data-folder/layout.ts';
-import { askWithDefaultYes } from '../ask.ts';
+import { askWithDefaultYes } from '../../platform/terminal/ask.ts';
 import type { UserPlan } from './user-plan.ts';
 
 const WHY_NOT_COMPARED = {

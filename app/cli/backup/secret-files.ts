@@ -2,9 +2,9 @@
 
 import { readFile, writeFile } from 'node:fs/promises';
 import type * as z from 'zod';
-import { ignoreMissing } from '../../platform/file-errors.ts';
-import { tryParseJson } from '../../platform/json-depth.ts';
-import { decodeText } from '../../platform/user-json.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
+import { decodeText } from '../../platform/settings/user-json.ts';
+import { tryParseJson } from '../../platform/text/json-depth.ts';
 
 /** The file with the keys that encrypt the accounts in the database. */
 export const KEYRING = 'secrets/sealing-keyring.json';

@@ -9,7 +9,7 @@ import { ACCOUNTS_FILE } from '../../box/data-folder/layout.ts';
 import { OPERATORS_FILE, operatorsFileSchema } from '../../box/data-folder/operators-file.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-accounts-files.ts';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
-import { ignoreMissing } from '../../platform/file-errors.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
 import { allowListSchema } from '../../services/tokenserver/allowed-users.ts';
 import { immutableUri } from './databases.ts';
 import { hasLog } from './inspecting.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { BACKUPS_FILE, MANIFEST_FILE, writeManifest } from '../../box/archive/manifest.ts';
 import { DATABASES, realPathOf } from '../../box/data-folder/layout.ts';
 import { isRestoreInterrupted } from '../../box/data-folder/replacing.ts';
-import type { progressLine } from '../options.ts';
+import type { progressLine } from '../../platform/terminal/output.ts';
 import { type CheckedCopy, checkCopy, failuresOf } from './checking.ts';
 import { compactRecords } from './compacting.ts';
 import { copyData } from './copying.ts';

@@ -7,7 +7,7 @@ import { LOCKS } from '../../box/data-folder/layout.ts';
 import { expectsAllowList } from '../../box/external-accounts/access-files.ts';
 import { ALLOWED_USERS_FILE } from '../../box/external-accounts/external-accounts-files.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { describeFileError, ignoreMissing } from '../../platform/file-errors.ts';
+import { describeFileError, ignoreMissing } from '../../platform/files/file-errors.ts';
 import { NODE_SECRETS_FILE, readSecretFile } from './secret-files.ts';
 import type { BackupSummary } from './summary.ts';
 

@@ -4,7 +4,7 @@ import { fstatSync, fsyncSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
-import { describeFileError } from '../../platform/file-errors.ts';
+import { describeFileError } from '../../platform/files/file-errors.ts';
 import { isS3Url, openS3Object } from './s3.ts';
 
 export const PIPE = '-';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { unpackInto } from '../../box/archive/archive.ts';
 import { explainFullDisk } from '../../box/archive/disk.ts';
 import { BackupRefused } from '../../box/archive/manifest.ts';
-import { type Output, progressLine } from '../options.ts';
+import { type Output, progressLine } from '../../platform/terminal/output.ts';
 import { checkCopy, failuresOf } from './checking.ts';
 import { withWorkFolder } from './files.ts';
 import { createProgressReporter } from './progress.ts';

@@ -2,7 +2,7 @@
 
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import type { Environment } from '../../platform/config.ts';
+import type { Environment } from '../../platform/settings/config.ts';
 
 const EXECUTABLE_NAMES = ['firefox', 'firefox-esr'];
 

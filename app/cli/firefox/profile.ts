@@ -3,8 +3,8 @@
 import { lstatSync } from 'node:fs';
 import { type FileHandle, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomically } from '../../platform/atomic-file.ts';
-import { type Preferences, userJsFile } from '../../platform/firefox-preferences.ts';
+import { writeFileAtomically } from '../../platform/files/atomic-file.ts';
+import { type Preferences, userJsFile } from '../../platform/firefox/firefox-preferences.ts';
 
 /** Turns off the welcome pages of a new profile. */
 export const NO_WELCOME_PAGES: Preferences = {

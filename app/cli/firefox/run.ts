@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Preferences } from '../../platform/firefox-preferences.ts';
+import type { Preferences } from '../../platform/firefox/firefox-preferences.ts';
 import { acceptCertificate, type ServerCertificate } from './certificate.ts';
 import { NO_WELCOME_PAGES, writePreferences } from './profile.ts';
 

@@ -1,7 +1,7 @@
 /** Creates the CA and certificates for mutual TLS between log agents and log routers. */
 
 import { type CertifiedKey, createCa, createNodeCertificate } from '../../platform/certificates/certificates.ts';
-import type { LogCertificate } from '../../platform/log-certificate.ts';
+import type { LogCertificate } from '../../platform/log/log-certificate.ts';
 
 const CA_VALIDITY_DAYS = 3650;
 

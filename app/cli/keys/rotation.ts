@@ -1,8 +1,8 @@
 /** Implements the signing key rotation steps on a key set file. */
 
 import { resolve } from 'node:path';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import {
   createKeySet,
   type KeySet,

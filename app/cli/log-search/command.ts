@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { BOX_LOGS_FOLDER } from '../../platform/log-segments.ts';
+import { BOX_LOGS_FOLDER } from '../../platform/log/log-segments.ts';
 import { defaultDataFolder } from '../options.ts';
 import { addLinesOptions, countOption, type FindOptions, type LinesOptions, maxOption } from './options.ts';
 import type { LineSource } from './source.ts';

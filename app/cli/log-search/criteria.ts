@@ -1,7 +1,7 @@
 /** Log search criteria, with equivalent implementations for local files and OpenSearch. */
 
+import { fieldText } from '../../platform/log/log-lines.ts';
 import { LINE_FIELDS, LOGGER_FIELDS } from '../../platform/log-fields.ts';
-import { fieldText } from '../../platform/log-lines.ts';
 import { type Line, valueAt } from './line.ts';
 
 export interface Criteria {

@@ -1,7 +1,7 @@
 /** The type of a log search result, and its formatting for a terminal. */
 
-import { fieldText, isLogObject, LEVELS, type LogObject } from '../../platform/log-lines.ts';
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { fieldText, isLogObject, LEVELS, type LogObject } from '../../platform/log/log-lines.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 
 export interface Line {
   /** ms since the epoch */

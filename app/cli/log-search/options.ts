@@ -1,8 +1,8 @@
 /** Options of `picl-idp logs find` and `tail`, for both local log files and AWS environments. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { LEVELS } from '../../platform/log/log-lines.ts';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS, type LogField } from '../../platform/log-fields.ts';
-import { LEVELS } from '../../platform/log-lines.ts';
 import { integerUpTo, jsonOption } from '../options.ts';
 import type { Criteria } from './criteria.ts';
 

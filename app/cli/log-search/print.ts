@@ -1,7 +1,7 @@
 /** Prints log search results as formatted text or raw JSON. */
 
-import { escapeForTerminal } from '../../platform/terminal-text.ts';
-import type { Output } from '../options.ts';
+import type { Output } from '../../platform/terminal/output.ts';
+import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
 import { formatLogLine, type Line, sanitizeForTerminal } from './line.ts';
 import { type FindOptions, type LinesOptions, toSearchCriteria } from './options.ts';
 import type { LineSource } from './source.ts';

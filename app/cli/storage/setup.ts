@@ -3,8 +3,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { sql } from 'kysely';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
+import type { Output } from '../../platform/terminal/output.ts';
 import { setUpRecordsDatabase } from '../../services/syncstorage/mysql/schema.ts';
 import { logInToMysql, type MysqlFile, readMysqlFile } from '../../storage/mysql/connection-file.ts';
 import { ERRNO, hasErrno } from '../../storage/mysql/errors.ts';
@@ -13,7 +14,6 @@ import { type MysqlLogin, mysqlLoginSchema, parseMysqlUrl } from '../../storage/
 import { generateLogin } from '../../storage/mysql/roles.ts';
 import { COLLATION } from '../../storage/mysql/server-check.ts';
 import type { SqlConnection } from '../../storage/sql/dialect/dialect.ts';
-import type { Output } from '../options.ts';
 
 /** A migration may index the row of every user. */
 const STATEMENT_TIMEOUT_MS = 600_000;

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { OPERATORS_FILE, operatorsFileSchema } from '../../box/data-folder/operators-file.ts';
 import { readAccountsHost } from '../../box/external-accounts/external-accounts-files.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
 import { decodeKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts';
 import { keySetSchema } from '../../services/keysigner/key-set.ts';

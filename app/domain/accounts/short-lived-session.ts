@@ -4,7 +4,11 @@
  */
 
 import { MINUTE_MS } from '../../platform/durations.ts';
-import { isWithinPeriod, PASSWORD_HISTORY_SIGN_IN_MS, type ValidityPeriod } from '../../platform/validity-period.ts';
+import {
+  isWithinPeriod,
+  PASSWORD_HISTORY_SIGN_IN_MS,
+  type ValidityPeriod,
+} from '../../platform/time/validity-period.ts';
 
 export const PAIRING_REASON = 'phone_pairing';
 export const PASSWORD_HISTORY_REASON = 'password_history';

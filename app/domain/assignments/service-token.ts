@@ -3,7 +3,7 @@
  */
 
 import { timingSafeEqual } from 'node:crypto';
-import { hkdfSha256, hmacSha256 } from '../../platform/hmac.ts';
+import { hkdfSha256, hmacSha256 } from '../../platform/crypto/hmac.ts';
 
 const SIGNING_INFO = 'services.mozilla.com/tokenlib/v1/signing';
 const DERIVATION_INFO = 'services.mozilla.com/tokenlib/v1/derive/';

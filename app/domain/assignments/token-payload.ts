@@ -1,6 +1,6 @@
 /** Builds the payload of a storage node token. */
 
-import { hmacSha256Text } from '../../platform/hmac.ts';
+import { hmacSha256Text } from '../../platform/crypto/hmac.ts';
 import type { UserClaims } from './decide-user.ts';
 
 /** Timestamps are zero-padded so that key ids sort by time. */

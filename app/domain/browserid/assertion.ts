@@ -3,7 +3,7 @@
  * with that key. Signatures are verified separately.
  */
 
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../platform/json-depth.ts';
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../platform/text/json-depth.ts';
 import type { SignedText } from './signatures.ts';
 import { type SerializedKey, serializedKeySchema } from './verification-key.ts';
 

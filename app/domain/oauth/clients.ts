@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { tryParseJson } from '../../platform/json-depth.ts';
+import { tryParseJson } from '../../platform/text/json-depth.ts';
 import {
   ANDROID_ID,
   DESKTOP_ID,

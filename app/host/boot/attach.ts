@@ -1,8 +1,8 @@
 /** Attaches an instance's persistent EBS volume and Elastic IP at boot, before its service starts. */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
-import type { Log } from '../../platform/log.ts';
-import { systemClock } from '../../platform/waiting.ts';
+import { systemClock } from '../../platform/concurrency/waiting.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { type AttachConfig, readAttachConfig } from './config.ts';
 import { associateAddress, attachVolume, type Ec2Deps } from './ec2.ts';
 import { DEVICES_FOLDER, ensureFileSystem, ensureMounted, waitForDevice } from './file-system.ts';

@@ -1,9 +1,9 @@
 /** Settings for `machine.js attach`, which attaches an instance's volume and Elastic IP. */
 
 import * as z from 'zod';
-import { type Environment, readConfig } from '../../platform/config.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
-import { absolutePath, integerFrom, text } from '../../platform/setting-types.ts';
+import { type Environment, readConfig } from '../../platform/settings/config.ts';
+import { absolutePath, integerFrom, text } from '../../platform/settings/setting-types.ts';
 
 /** An EC2 tag that identifies one resource of its type in a zone. */
 export const tag = text('a tag as KEY=VALUE, each of letters, digits and _.:/@-', (value) =>

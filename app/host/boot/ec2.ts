@@ -9,9 +9,9 @@ import {
   type EC2Client,
   type Volume,
 } from '@aws-sdk/client-ec2';
-import type { Log } from '../../platform/log.ts';
+import { type PollOptions, poll } from '../../platform/concurrency/waiting.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
-import { type PollOptions, poll } from '../../platform/waiting.ts';
 import { AttachError } from './attach-error.ts';
 import { type Attachable, type AttachableKind, findAttachableInZone, nextAttachStep, type Tag } from './attachable.ts';
 

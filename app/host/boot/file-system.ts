@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type PollOptions, poll } from '../../platform/waiting.ts';
+import { type PollOptions, poll } from '../../platform/concurrency/waiting.ts';
 import { AttachError } from './attach-error.ts';
 import { findWrittenBlock, readRange } from './blank-device.ts';
 import { command } from './command.ts';

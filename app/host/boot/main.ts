@@ -1,9 +1,9 @@
 /** Entry point of `machine.js`, which attaches an instance's volume, manages its logs, and runs a box's periodic jobs. */
 
-import { ConfigError } from '../../platform/config.ts';
-import { EXIT_CONFIG } from '../../platform/lifecycle.ts';
-import { createLogger } from '../../platform/log.ts';
-import { SecretUnavailable } from '../../platform/secrets.ts';
+import { createLogger } from '../../platform/log/log.ts';
+import { EXIT_CONFIG } from '../../platform/process/lifecycle.ts';
+import { ConfigError } from '../../platform/settings/config.ts';
+import { SecretUnavailable } from '../../platform/settings/secrets.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { cleanLogs } from '../log-agent/cleaner.ts';
 import { readLogAgentConfig } from '../log-agent/config.ts';

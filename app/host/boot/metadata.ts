@@ -1,7 +1,7 @@
 /** A client for the EC2 instance metadata service (IMDS). */
 
-import type { Environment } from '../../platform/config.ts';
-import { retry } from '../../platform/waiting.ts';
+import { retry } from '../../platform/concurrency/waiting.ts';
+import type { Environment } from '../../platform/settings/config.ts';
 import { AttachError } from './attach-error.ts';
 
 /** The default endpoint. AWS_EC2_METADATA_SERVICE_ENDPOINT overrides it, as in the AWS SDK. */

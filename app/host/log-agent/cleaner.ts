@@ -5,7 +5,7 @@
 
 import { createReadStream } from 'node:fs';
 import { rm, statfs, truncate } from 'node:fs/promises';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { LogFolders } from './folders.ts';
 import { readSegments, type Segment } from './segments.ts';
 

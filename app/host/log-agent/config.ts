@@ -1,8 +1,8 @@
 /** Settings of the log agent, the rsyslogd process that ships an instance's logs to the log routers. */
 
 import * as z from 'zod';
-import { type Environment, readConfig } from '../../platform/config.ts';
-import { regionName, secretReference, text } from '../../platform/setting-types.ts';
+import { type Environment, readConfig } from '../../platform/settings/config.ts';
+import { regionName, secretReference, text } from '../../platform/settings/setting-types.ts';
 
 const role = text('an instance role, for example webhead', (value) => /^[a-z][a-z-]{0,62}$/.test(value));
 

@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import * as z from 'zod';
-import { writeFileAtomically } from '../../platform/atomic-file.ts';
+import { writeFileAtomically } from '../../platform/files/atomic-file.ts';
 
 const JOURNALCTL_TIMEOUT_MS = 30_000;
 /** Requesting one small field keeps the output short. journalctl always includes the cursor. */

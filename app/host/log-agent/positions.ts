@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { writeFileAtomically } from '../../platform/atomic-file.ts';
+import { writeFileAtomically } from '../../platform/files/atomic-file.ts';
 
 const FILE_PREFIX = 'imfile-state:';
 const CHUNK_BYTES = 65_536;

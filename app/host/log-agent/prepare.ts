@@ -1,10 +1,10 @@
 /** Prepares the log agent's certificate, configuration and read offsets before each start. */
 
 import { join } from 'node:path';
-import type { Log } from '../../platform/log.ts';
-import { logCertificateSchema } from '../../platform/log-certificate.ts';
-import { writeSecretFile } from '../../platform/secret-file.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { logCertificateSchema } from '../../platform/log/log-certificate.ts';
+import { writeSecretFile } from '../../platform/settings/secret-file.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import type { LogAgentConfig } from './config.ts';
 import type { LogFolders } from './folders.ts';
 import { rewindJournal } from './journal-position.ts';

@@ -2,7 +2,7 @@
 
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { LogFolders } from './folders.ts';
 import { writeHeartbeat } from './heartbeat.ts';
 import { lastProgressAt } from './positions.ts';

@@ -1,7 +1,7 @@
 /** The daily backup of a box on AWS. */
 
 import { backUp } from '../../cli/backup/backing-up.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { BOX_METRICS, type MaintenanceConfig } from './config.ts';
 import { putMetrics } from './metrics.ts';
 

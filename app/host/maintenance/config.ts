@@ -1,8 +1,8 @@
 /** Settings and metric names of the periodic jobs of a box on AWS: `machine.js back-up` and `machine.js report-health`. */
 
 import * as z from 'zod';
-import { type Environment, readConfig } from '../../platform/config.ts';
-import { absolutePath, text } from '../../platform/setting-types.ts';
+import { type Environment, readConfig } from '../../platform/settings/config.ts';
+import { absolutePath, text } from '../../platform/settings/setting-types.ts';
 
 export const BOX_METRICS = {
   healthy: 'BoxHealthy',

@@ -1,8 +1,8 @@
 /** Publishes the CloudWatch metrics behind a box's alarms. */
 
 import { statfs } from 'node:fs/promises';
-import { timeoutOptions, withClient } from '../../platform/aws.ts';
-import type { Log } from '../../platform/log.ts';
+import { timeoutOptions, withClient } from '../../platform/aws/aws.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { BOX_METRICS, type MaintenanceConfig } from './config.ts';
 
 /** Longer than the heartbeat's own checks may take. */

@@ -6,8 +6,8 @@
  */
 
 import { parseArgs } from 'node:util';
-import { describeError } from '../../platform/log-errors.ts';
-import { readSecret } from '../../platform/secrets.ts';
+import { describeError } from '../../platform/log/log-errors.ts';
+import { readSecret } from '../../platform/settings/secrets.ts';
 import { readDbwriterConfig } from '../../services/dbwriter/config.ts';
 import { readTokenserverConfig } from '../../services/tokenserver/config.ts';
 import { connectMysql } from '../../storage/mysql/connect.ts';

@@ -1,9 +1,9 @@
 /** Configuration schema of the mail sink, a test SMTP server that captures email and shows it in a web inbox. */
 
 import * as z from 'zod';
-import { type Environment, readConfig } from '../../platform/config.ts';
-import { logLevel } from '../../platform/service-settings.ts';
-import { hostname, port } from '../../platform/setting-types.ts';
+import { type Environment, readConfig } from '../../platform/settings/config.ts';
+import { logLevel } from '../../platform/settings/service-settings.ts';
+import { hostname, port } from '../../platform/settings/setting-types.ts';
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const MAIL_SINK_SETTINGS = z.strictObject({

@@ -1,10 +1,10 @@
 /** The HTTP server of the mail sink, which captures email for testing: a JSON mailbox API and a web inbox. */
 
 import type { FastifyInstance } from 'fastify';
-import { escapeHtml } from '../../platform/escape-html.ts';
-import { createHttpServer, registerProbes } from '../../platform/http-server.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import { createHttpServer, registerProbes } from '../../platform/http/http-server.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
+import { escapeHtml } from '../../platform/text/escape-html.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 

@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { simpleParser } from 'mailparser';
 import { SMTPServer } from 'smtp-server';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const MESSAGE_BYTES_MAX = 1_048_576;

@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { listeningPort } from '../../platform/http-server.ts';
-import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
+import { listeningPort } from '../../platform/http/http-server.ts';
+import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import { readMailSinkConfig } from './config.ts';
 import { createHttpSink, SINK_STYLE } from './http.ts';
 import { createMailboxes } from './mailboxes.ts';

@@ -9,7 +9,7 @@
 
 import { lookup } from 'node:dns/promises';
 import { buildConnector } from 'undici';
-import { withoutBrackets } from '../addresses.ts';
+import { withoutBrackets } from '../http/addresses.ts';
 import { type AddressEvent, type AddressSet, createAddressSet } from './address-set.ts';
 import type { BufferedResponse } from './exchange.ts';
 import { type FailoverRequest, RequestScheduler } from './request-scheduler.ts';

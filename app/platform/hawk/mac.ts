@@ -1,8 +1,8 @@
 /** Computes and verifies Hawk MACs and payload hashes with Node's crypto module. */
 
 import { createHash, hash as digest, timingSafeEqual } from 'node:crypto';
-import { withoutBrackets } from '../addresses.ts';
-import { hmacSha256Text } from '../hmac.ts';
+import { hmacSha256Text } from '../crypto/hmac.ts';
+import { withoutBrackets } from '../http/addresses.ts';
 import type { HawkHeader } from './header.ts';
 import { type HawkArtifacts, hawkNormalizedString, hawkPayloadPrefix } from './normalized.ts';
 

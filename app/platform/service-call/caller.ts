@@ -9,11 +9,11 @@ import { getCACertificates } from 'node:tls';
 import { createFailoverPool, type FailoverPoolOptions } from '../failover/pool.ts';
 import { writeHawkHeader } from '../hawk/header.ts';
 import { hawkMac, hawkPayloadHash, portOf } from '../hawk/mac.ts';
-import { parseBoundedJson } from '../json-depth.ts';
-import type { Log } from '../log.ts';
-import { metricsOf } from '../metrics.ts';
-import { currentRequestId, REQUEST_ID_HEADER } from '../request-id.ts';
-import type { PairSecrets } from '../secrets.ts';
+import { currentRequestId, REQUEST_ID_HEADER } from '../http/request-id.ts';
+import type { Log } from '../log/log.ts';
+import { metricsOf } from '../metrics/metrics.ts';
+import type { PairSecrets } from '../settings/secrets.ts';
+import { parseBoundedJson } from '../text/json-depth.ts';
 
 /** The downstream service is down, slow or overloaded, or sent an invalid response. */
 export class NeighbourUnavailable extends Error {

@@ -3,9 +3,9 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { parseHawkHeader } from '../hawk/header.ts';
 import { portOf, verifyHawkMac, verifyHawkPayload } from '../hawk/mac.ts';
-import { parseJsonBody } from '../http-server.ts';
-import { adoptRequestId } from '../request-id.ts';
-import type { PairSecrets } from '../secrets.ts';
+import { parseJsonBody } from '../http/http-server.ts';
+import { adoptRequestId } from '../http/request-id.ts';
+import type { PairSecrets } from '../settings/secrets.ts';
 
 /** The allowed clock skew. Instances run chrony, so a larger skew indicates a replay or a broken clock. */
 const SKEW_SECONDS_MAX = 60;

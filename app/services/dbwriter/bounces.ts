@@ -1,8 +1,8 @@
 /** Handles email bounces and complaints, which SES delivers through SNS to an SQS queue. */
 
 import * as z from 'zod';
-import type { Log } from '../../platform/log.ts';
-import { readTopicMessage } from '../../platform/queue-reader.ts';
+import { readTopicMessage } from '../../platform/aws/queue-reader.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { findAccountByAddress } from '../../storage/account-lookup.ts';
 import type { AccountStore } from '../../storage/ports.ts';
 import { deleteEvent } from './commands/account-events.ts';

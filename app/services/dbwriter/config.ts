@@ -2,10 +2,10 @@
 
 import * as z from 'zod';
 import { allowlist, nonEmptySignUpSettings } from '../../domain/accounts/sign-up-policy.ts';
-import { isLoopback } from '../../platform/addresses.ts';
-import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/config.ts';
 import { DAY_MS } from '../../platform/durations.ts';
-import { checkTlsFiles, developmentOrProduction, serviceSettings } from '../../platform/service-settings.ts';
+import { isLoopback } from '../../platform/http/addresses.ts';
+import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
+import { checkTlsFiles, developmentOrProduction, serviceSettings } from '../../platform/settings/service-settings.ts';
 import {
   absolutePath,
   addressRanges,
@@ -19,7 +19,7 @@ import {
   regionName,
   secretReference,
   sesConfigurationSet,
-} from '../../platform/setting-types.ts';
+} from '../../platform/settings/setting-types.ts';
 import { checkReplication, mysqlReplicated } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 

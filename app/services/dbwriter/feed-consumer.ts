@@ -1,7 +1,7 @@
 /** Consumes an ordered feed from a stored cursor. A lease limits each consumer to one dbwriter at a time. */
 
 import { randomUUID } from 'node:crypto';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { AccountStore } from '../../storage/ports.ts';
 import { startPeriodicTask } from './periodic-task.ts';
 

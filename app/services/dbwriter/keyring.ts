@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 
 const KEY = z.string().regex(/^[0-9a-f]{64}$/);
 const KEY_BYTES = 32;

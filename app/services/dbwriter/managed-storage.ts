@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { Store } from '../../storage/open.ts';
 import type { AccountLookup } from './assignments/accounts.ts';
 import { readNodeState, reportCleanupFailure, startCleanup } from './assignments/cleanup.ts';

@@ -1,6 +1,6 @@
 /** Runs a background task at a fixed interval. */
 
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 
 interface PeriodicTask {

@@ -1,6 +1,6 @@
 /** Periodically deletes expired rows. */
 
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { AccountStore, PruneOptions } from '../../storage/ports.ts';
 import { startPeriodicTask } from './periodic-task.ts';
 

@@ -4,13 +4,13 @@
  */
 
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { logConnectionFailures } from '../../platform/connection-log.ts';
-import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
-import type { Log } from '../../platform/log.ts';
-import { accountLog, limitedLog } from '../../platform/log-limit.ts';
-import { metricsOf } from '../../platform/metrics.ts';
-import type { PairSecrets } from '../../platform/secrets.ts';
+import { logConnectionFailures } from '../../platform/http/connection-log.ts';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http/http-server.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { accountLog, limitedLog } from '../../platform/log/log-limit.ts';
+import { metricsOf } from '../../platform/metrics/metrics.ts';
 import { requireSignedCalls } from '../../platform/service-call/verifier.ts';
+import type { PairSecrets } from '../../platform/settings/secrets.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
 import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';

@@ -6,11 +6,11 @@
 import { randomBytes } from 'node:crypto';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { openMailer } from '../../mail/mailer.ts';
-import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
-import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
-import type { Log } from '../../platform/log.ts';
-import { readQueue } from '../../platform/queue-reader.ts';
-import { readPairSecrets } from '../../platform/secrets.ts';
+import { readQueue } from '../../platform/aws/queue-reader.ts';
+import { listeningPort, tlsFiles } from '../../platform/http/http-server.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
+import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import { CONFIRM_COMMANDS, createConfirmCommands } from '../../storage/commands/confirm-commands.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS, OPERATOR_COMMANDS } from '../../storage/commands/table.ts';
 import { openJournal } from '../../storage/journal/journal.ts';

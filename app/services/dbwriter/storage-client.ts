@@ -1,8 +1,8 @@
 /** The dbwriter's connection to the Sync storage service. The client is loaded on first use to save memory. */
 
-import type { Log } from '../../platform/log.ts';
-import { readPairSecrets } from '../../platform/secrets.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { ServiceCaller } from '../../platform/service-call/caller.ts';
+import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import type { StorageClient } from '../syncstorage/client.ts';
 
 /** As many as `accounts list` uses at once. */

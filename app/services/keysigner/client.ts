@@ -5,7 +5,7 @@
 
 import * as z from 'zod';
 import type { PublishedKey } from '../../domain/browserid/support-document.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { NeighbourUnavailable, type ServiceCaller } from '../../platform/service-call/caller.ts';
 import { createSignatureCaller } from './signature-caller.ts';
 import type { AccessTokenRequest, CertificateRequest } from './signer.ts';

@@ -1,10 +1,17 @@
 /** The configuration schema of the keysigner, the service that signs certificates and access tokens. */
 
 import * as z from 'zod';
-import { createIssueReporter, type Environment, readConfig } from '../../platform/config.ts';
 import { DAY_MS } from '../../platform/durations.ts';
-import { checkTlsFiles, serviceSettings } from '../../platform/service-settings.ts';
-import { flag, httpUrl, integerFrom, oneOf, regionName, secretReference } from '../../platform/setting-types.ts';
+import { createIssueReporter, type Environment, readConfig } from '../../platform/settings/config.ts';
+import { checkTlsFiles, serviceSettings } from '../../platform/settings/service-settings.ts';
+import {
+  flag,
+  httpUrl,
+  integerFrom,
+  oneOf,
+  regionName,
+  secretReference,
+} from '../../platform/settings/setting-types.ts';
 
 const KMS_KEYS_MAX = 4;
 

@@ -4,13 +4,13 @@
  */
 
 import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
-import { logConnectionFailures } from '../../platform/connection-log.ts';
-import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
-import { batchedRequestIds, withRequestId } from '../../platform/request-id.ts';
-import type { PairSecrets } from '../../platform/secrets.ts';
+import { logConnectionFailures } from '../../platform/http/connection-log.ts';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http/http-server.ts';
+import { batchedRequestIds, withRequestId } from '../../platform/http/request-id.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 import { requireSignedCalls } from '../../platform/service-call/verifier.ts';
+import type { PairSecrets } from '../../platform/settings/secrets.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { batchRequest, MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH, TIMING_QUERY } from './signature-batch.ts';
 import {

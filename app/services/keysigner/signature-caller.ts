@@ -3,7 +3,7 @@
  * another call are sent together.
  */
 
-import { currentRequestId } from '../../platform/request-id.ts';
+import { currentRequestId } from '../../platform/http/request-id.ts';
 import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../../platform/service-call/caller.ts';
 import {
   batchResponse,

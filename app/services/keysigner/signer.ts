@@ -5,10 +5,10 @@ import * as z from 'zod';
 import { certificatePayload, certificateSigningInput } from '../../domain/browserid/certificate.ts';
 import { clientPublicKey, missingKeyField } from '../../domain/browserid/public-key.ts';
 import { ACCESS_TOKEN_SECONDS_MAX, accessTokenSigningInput } from '../../domain/oauth/access-token.ts';
-import type { Log } from '../../platform/log.ts';
+import type { RateLimit } from '../../platform/concurrency/rate-limit.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { accountLog } from '../../platform/log/log-limit.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
-import { accountLog } from '../../platform/log-limit.ts';
-import type { RateLimit } from '../../platform/rate-limit.ts';
 import type { SignaturePath } from './signature-batch.ts';
 import type { SigningKeys } from './signing-keys.ts';
 

@@ -2,7 +2,7 @@
 
 import { createHash, createPublicKey } from 'node:crypto';
 import { type PublishedKey, publishedKey } from '../../domain/browserid/support-document.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import { type SigningKeys, SigningUnavailable } from './signing-keys.ts';
 
 const RETRY_MS = 2000;

@@ -4,7 +4,7 @@ import { createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:cr
 import { availableParallelism } from 'node:os';
 import { promisify } from 'node:util';
 import { type PublishedKey, publishedKey } from '../../domain/browserid/support-document.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 import { type KeySet, type KeySetEntry, keySetSchema, MODULUS_BITS } from './key-set.ts';
 
 /** The backend is temporarily unable to sign. */

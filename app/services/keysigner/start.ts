@@ -1,10 +1,10 @@
 /** Starts the keysigner, the service that signs certificates and access tokens. */
 
-import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
-import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
-import type { Log } from '../../platform/log.ts';
-import { createRateLimit } from '../../platform/rate-limit.ts';
-import { readPairSecrets } from '../../platform/secrets.ts';
+import { createRateLimit } from '../../platform/concurrency/rate-limit.ts';
+import { listeningPort, tlsFiles } from '../../platform/http/http-server.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
+import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import { type KeysignerConfig, readKeysignerConfig } from './config.ts';
 import { createKeysignerServer } from './server.ts';
 import { readSigningKeys } from './signing-keys.ts';

@@ -1,7 +1,7 @@
 /** Signs OpenSearch and S3 requests with SigV4, to avoid loading their large SDK clients. */
 
 import { createHash, createHmac, type Hash, type Hmac } from 'node:crypto';
-import type { Environment } from '../../platform/config.ts';
+import type { Environment } from '../../platform/settings/config.ts';
 
 interface Credentials {
   readonly accessKeyId: string;

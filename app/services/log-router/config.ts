@@ -4,8 +4,8 @@
  */
 
 import * as z from 'zod';
-import { type Environment, readConfig } from '../../platform/config.ts';
-import { logLevel } from '../../platform/service-settings.ts';
+import { type Environment, readConfig } from '../../platform/settings/config.ts';
+import { logLevel } from '../../platform/settings/service-settings.ts';
 import {
   absolutePath,
   hostname,
@@ -15,7 +15,7 @@ import {
   regionName,
   secretReference,
   text,
-} from '../../platform/setting-types.ts';
+} from '../../platform/settings/setting-types.ts';
 
 const RETENTION_DAYS_MAX = 90;
 /** The minimum queue size, which is several times the size of one write batch. */

@@ -3,7 +3,13 @@
  */
 
 import { createHash } from 'node:crypto';
-import { type LogObject, readJsonLine, readTextLine, timeOfJournal, timeOfSegment } from '../../platform/log-lines.ts';
+import {
+  type LogObject,
+  readJsonLine,
+  readTextLine,
+  timeOfJournal,
+  timeOfSegment,
+} from '../../platform/log/log-lines.ts';
 import type { ArrivedFrame } from './queue/record.ts';
 
 /** OpenSearch rejects longer ids. */

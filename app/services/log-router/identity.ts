@@ -1,9 +1,9 @@
 /** Loads a log router's TLS certificate, and reloads it periodically so that renewal needs no restart. */
 
 import type { Server } from 'node:tls';
-import type { Log } from '../../platform/log.ts';
-import { type LogCertificate, logCertificateSchema } from '../../platform/log-certificate.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { type LogCertificate, logCertificateSchema } from '../../platform/log/log-certificate.ts';
+import { readJsonSecret } from '../../platform/settings/secrets.ts';
 
 /** @throws SecretUnavailable */
 export function readRouterCertificate(reference: string): Promise<LogCertificate> {

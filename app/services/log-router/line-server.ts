@@ -5,7 +5,7 @@
 
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
-import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../platform/log/log.ts';
 import { readRouterCertificate, toTlsOptions, watchCertificate } from './identity.ts';
 import { createMemoryBudget, type MemoryBudget } from './memory-budget.ts';
 import { createFrameReader, type FrameReader, RelpError, responseTo, SERVER_CLOSE_FRAME } from './relp.ts';

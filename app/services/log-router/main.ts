@@ -3,7 +3,7 @@
  * S3 and CloudWatch.
  */
 
-import { runService } from '../../platform/lifecycle.ts';
+import { runService } from '../../platform/process/lifecycle.ts';
 import { readLogRouterConfig } from './config.ts';
 import { listenForLines } from './line-server.ts';
 import { openQueue } from './queue/open-queue.ts';

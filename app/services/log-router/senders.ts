@@ -4,8 +4,8 @@
  */
 
 import { join } from 'node:path';
-import type { Environment } from '../../platform/config.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { Environment } from '../../platform/settings/config.ts';
 import { OBJECT_BYTES_MAX, sendToArchive } from './archive/send-to-archive.ts';
 import { openBucket } from './archive/store-object.ts';
 import { bucketUrl, createRequestSigner, findCredentials } from './aws-requests.ts';

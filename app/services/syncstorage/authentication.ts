@@ -12,8 +12,8 @@ import {
 } from '../../domain/assignments/token-payload.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
-import { createSignInCheck } from '../../platform/validity-period.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
+import { createSignInCheck } from '../../platform/time/validity-period.ts';
 import { StorageRefused } from './errors.ts';
 import type { NodeSecret, NodeSecretsReader } from './node-secrets.ts';
 import type { Caller } from './ports.ts';

@@ -1,7 +1,7 @@
 /** Schedules the removal of expired and deleted data, so that requests have priority. */
 
 import { performance } from 'node:perf_hooks';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { AdminOperations } from './ports.ts';
 
 /** Delay between steps, which gives requests priority. */

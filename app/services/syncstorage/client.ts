@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { OWNER_CHARACTERS_MAX } from '../../domain/assignments/token-payload.ts';
 import { NeighbourUnavailable, type ServiceCaller } from '../../platform/service-call/caller.ts';
-import { userKeyed } from '../../platform/user-keyed.ts';
+import { userKeyed } from '../../platform/settings/user-keyed.ts';
 
 /** Paths of the internal API. */
 export const STORAGE_CALLS = {

@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
-import { createIssueReporter, type Environment, readConfig } from '../../platform/config.ts';
-import { checkTlsFiles, serviceSettings } from '../../platform/service-settings.ts';
-import { absolutePath, httpUrl, integerFrom, secretReference } from '../../platform/setting-types.ts';
+import { createIssueReporter, type Environment, readConfig } from '../../platform/settings/config.ts';
+import { checkTlsFiles, serviceSettings } from '../../platform/settings/service-settings.ts';
+import { absolutePath, httpUrl, integerFrom, secretReference } from '../../platform/settings/setting-types.ts';
 import { mysqlUrl } from '../../storage/mysql/login.ts';
 import { INTERNAL_LIMITS, MIB } from './limits.ts';
 

@@ -7,9 +7,9 @@
  */
 
 import type { FastifyRequest } from 'fastify';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
-import { metricsOf } from '../../platform/metrics.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
+import { metricsOf } from '../../platform/metrics/metrics.ts';
 import { createAuthentication } from './authentication.ts';
 import { hostNameOf } from './config.ts';
 import { StorageRefused } from './errors.ts';

@@ -1,8 +1,8 @@
 /** Logs the storage service's failed requests and closed connections. */
 
 import type { FastifyRequest } from 'fastify';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 
 export interface Failure {
   readonly reason: string;

@@ -4,8 +4,8 @@
 
 import { secretsOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
-import { withTimeout } from '../../platform/bounded-calls.ts';
-import type { Log } from '../../platform/log.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
+import type { Log } from '../../platform/log/log.ts';
 
 const CACHE_TTL_MS = 10_000;
 /** Minimum interval between reloads triggered by unrecognized tokens. */

@@ -1,7 +1,7 @@
 /** Watches a Sync storage request that cannot be completed at once, and aborts it if it is evicted or stalls. */
 
 import type { FastifyReply } from 'fastify';
-import { type Connections, STALLED_MS } from '../../platform/connection-limit.ts';
+import { type Connections, STALLED_MS } from '../../platform/http/connection-limit.ts';
 import { badRequest, type StorageRefused, unavailable } from './errors.ts';
 import type { ReportFailure } from './failure-log.ts';
 import type { Slot } from './in-flight.ts';

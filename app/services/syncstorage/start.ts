@@ -1,10 +1,10 @@
 /** Starts the storage service, which stores Firefox Sync data in SQLite or MySQL. */
 
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
-import type { HttpService, ServiceContext } from '../../platform/lifecycle.ts';
-import type { Log } from '../../platform/log.ts';
-import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
+import { listeningPort, tlsFiles } from '../../platform/http/http-server.ts';
+import type { Log } from '../../platform/log/log.ts';
+import type { HttpService, ServiceContext } from '../../platform/process/lifecycle.ts';
+import { readJsonSecret, readPairSecrets } from '../../platform/settings/secrets.ts';
 import { explainWriteError } from '../../storage/sqlite-errors.ts';
 import { createAuthentication } from './authentication.ts';
 import { startCleaning } from './cleaning.ts';

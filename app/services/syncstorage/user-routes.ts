@@ -5,7 +5,7 @@
 
 import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { rootAndPrefix } from '../../platform/path-prefix.ts';
+import { rootAndPrefix } from '../../platform/http/path-prefix.ts';
 import { StorageRefused, unavailable } from './errors.ts';
 import { createRequestHandler, type RequestHandlerOptions } from './request-handler.ts';
 import { infoRoutes } from './routes/info.ts';

@@ -4,8 +4,8 @@
  */
 
 import * as z from 'zod';
-import type { Log } from '../../platform/log.ts';
-import { readTopicMessage } from '../../platform/queue-reader.ts';
+import { readTopicMessage } from '../../platform/aws/queue-reader.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
 
 const uid = z.string().regex(/^[\w-]{1,64}(@[\w.:-]{1,190})?$/);

@@ -3,8 +3,8 @@
 import { dirname } from 'node:path';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { decideAdmission } from '../../domain/assignments/admission.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 import { readAllowedUids } from './allowed-users.ts';
 import { TokenRefused } from './token-errors.ts';
 

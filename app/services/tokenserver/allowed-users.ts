@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
-import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
+import { readJsonSecret, SecretUnavailable } from '../../platform/settings/secrets.ts';
 
 export const EMPTY_ALLOW_LIST = { uids: [] };
 const ALLOW_LIST_FIX = `Copy the allow list back, or run \`picl-idp restore BACKUP\`. To begin a new list, write ${JSON.stringify(EMPTY_ALLOW_LIST)} into the file, and then run \`picl-idp users allow UID\``;

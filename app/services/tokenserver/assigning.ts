@@ -5,7 +5,7 @@
 
 import { isAccountRetired } from '../../domain/assignments/admission.ts';
 import { decideUser, type UserClaims } from '../../domain/assignments/decide-user.ts';
-import type { Count } from '../../platform/metrics.ts';
+import type { Count } from '../../platform/metrics/metrics.ts';
 import type { Assignment, AssignmentReader, ServiceUser } from '../../storage/assignment-ports.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';

@@ -2,10 +2,17 @@
 
 import * as z from 'zod';
 import { TOKEN_LIFETIME_MS_MAX } from '../../domain/assignments/token-payload.ts';
-import { isLoopback } from '../../platform/addresses.ts';
-import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/config.ts';
-import { callSettings, checkTlsFiles, serviceSettings } from '../../platform/service-settings.ts';
-import { absolutePath, flag, httpUrl, integerFrom, oneOf, secretReference } from '../../platform/setting-types.ts';
+import { isLoopback } from '../../platform/http/addresses.ts';
+import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
+import { callSettings, checkTlsFiles, serviceSettings } from '../../platform/settings/service-settings.ts';
+import {
+  absolutePath,
+  flag,
+  httpUrl,
+  integerFrom,
+  oneOf,
+  secretReference,
+} from '../../platform/settings/setting-types.ts';
 import { checkReplication, replicaSettings } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, storeSettings } from '../../storage/settings.ts';
 

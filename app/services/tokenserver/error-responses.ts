@@ -1,8 +1,8 @@
 /** Maps thrown errors to the token server's error responses. */
 
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { VerifierUnavailable } from './signature-verifier.ts';
 import { TOKEN_ERRORS, TokenRefused, tokenErrorBody } from './token-errors.ts';

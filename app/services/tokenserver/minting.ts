@@ -8,8 +8,8 @@ import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import { createTokenSigner, type ServiceToken } from '../../domain/assignments/service-token.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { credentialValidAt, type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
-import { createLogThrottle, type Log } from '../../platform/log.ts';
-import type { ValidityPeriod } from '../../platform/validity-period.ts';
+import { createLogThrottle, type Log } from '../../platform/log/log.ts';
+import type { ValidityPeriod } from '../../platform/time/validity-period.ts';
 import { TokenRefused } from './token-errors.ts';
 
 /** How often the secrets are reloaded in the background. */

@@ -3,12 +3,12 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { APPLICATIONS } from '../../domain/assignments/services.ts';
 import { endpointOf } from '../../domain/assignments/token-payload.ts';
-import { logConnectionFailures } from '../../platform/connection-log.ts';
-import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
-import type { Count } from '../../platform/metrics.ts';
-import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../platform/path-prefix.ts';
+import { logConnectionFailures } from '../../platform/http/connection-log.ts';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http/http-server.ts';
+import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../platform/http/path-prefix.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
+import type { Count } from '../../platform/metrics/metrics.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import type { createAssigner } from './assigning.ts';
 import { type Authenticators, authenticate } from './authentication.ts';

@@ -3,7 +3,7 @@
 import { readBackedAssertion } from '../../domain/browserid/assertion.ts';
 import { createAssertionKey, makeAssertion } from '../../domain/browserid/assertion-maker.ts';
 import { createSignatureVerifier, type SignatureCheck } from '../../domain/browserid/signatures.ts';
-import { withTimeout } from '../../platform/bounded-calls.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
 
 /** Clients time out after this long. */
 const VERIFY_TIMEOUT_MS = 5000;

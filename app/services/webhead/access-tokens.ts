@@ -11,7 +11,7 @@ import * as z from 'zod';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { shortLivedReason } from '../../domain/accounts/short-lived-session.ts';
 import { parseScopes } from '../../domain/oauth/scopes.ts';
-import { verifyAccessToken } from '../../platform/access-token-verifier.ts';
+import { verifyAccessToken } from '../../platform/crypto/access-token-verifier.ts';
 import { liveCredential } from '../../storage/live-tokens.ts';
 import type { AccountReader, Requester } from '../../storage/ports.ts';
 import type { AccountRecord } from '../../storage/records.ts';

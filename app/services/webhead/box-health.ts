@@ -8,9 +8,9 @@ import { get } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
-import { cachedCall } from '../../platform/bounded-calls.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
+import { cachedCall } from '../../platform/concurrency/bounded-calls.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 import { errorBody } from './error-responses.ts';
 import type { Stretcher } from './stretcher/client.ts';
 

@@ -4,15 +4,15 @@ import * as z from 'zod';
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import { addedClients } from '../../domain/oauth/clients.ts';
 import { PASSWORD_HISTORY_DAYS_MAX } from '../../domain/password-history/api.ts';
-import { createIssueReporter, type Environment, readConfig } from '../../platform/config.ts';
 import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
+import { createIssueReporter, type Environment, readConfig } from '../../platform/settings/config.ts';
 import {
   callSettings,
   checkTlsFiles,
   developmentOrProduction,
   serviceSettings,
   withRolePrefix,
-} from '../../platform/service-settings.ts';
+} from '../../platform/settings/service-settings.ts';
 import {
   absolutePath,
   addressRanges,
@@ -22,7 +22,7 @@ import {
   integerFrom,
   oneOf,
   secretReference,
-} from '../../platform/setting-types.ts';
+} from '../../platform/settings/setting-types.ts';
 import { checkReplication, replicaSettings } from '../../storage/mysql/replication/settings.ts';
 import { CONFIRMATION_SETTINGS, checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 

@@ -1,8 +1,8 @@
 /** Discovery documents, which let clients find every endpoint from the public URL. */
 
 import type { FastifyInstance } from 'fastify';
-import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
-import { rootAndPrefix } from '../../platform/path-prefix.ts';
+import { NO_TOKEN_SERVER_PATH } from '../../platform/http/no-token-server.ts';
+import { rootAndPrefix } from '../../platform/http/path-prefix.ts';
 import type { WebheadService } from './service.ts';
 
 const CACHE_CONTROL = 'max-age=60, public';

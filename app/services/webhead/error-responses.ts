@@ -3,9 +3,9 @@
 import { STATUS_CODES } from 'node:http';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { isServiceError, type ServiceError, serviceError } from '../../domain/accounts/service-errors.ts';
-import type { Log } from '../../platform/log.ts';
-import { limitedLog } from '../../platform/log-limit.ts';
-import { metricsOf } from '../../platform/metrics.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
+import { metricsOf } from '../../platform/metrics/metrics.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { KeysignerUnavailable } from '../keysigner/client.ts';
 import { StretcherBusy } from './stretcher/client.ts';

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { supportDocument } from '../../domain/browserid/support-document.ts';
-import { pathPrefixOf, rootAndPrefix } from '../../platform/path-prefix.ts';
+import { pathPrefixOf, rootAndPrefix } from '../../platform/http/path-prefix.ts';
 import type { WebheadService } from './service.ts';
 
 const CACHE_CONTROL = 'max-age=10, must-revalidate, public';

@@ -5,7 +5,7 @@
 
 import cluster from 'node:cluster';
 import { fileURLToPath } from 'node:url';
-import { runService } from '../../platform/lifecycle.ts';
+import { runService } from '../../platform/process/lifecycle.ts';
 
 const name = cluster.isPrimary ? 'webhead-primary' : 'webhead';
 /** The password hashing program, relative to this file in the source tree or in a release. */

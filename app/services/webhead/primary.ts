@@ -3,9 +3,9 @@
  * the password hashing process (the "stretcher"), but serves no requests.
  */
 
-import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
-import { logListening } from '../../platform/lifecycle.ts';
-import { startProcessCluster } from '../../platform/process-cluster.ts';
+import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
+import { logListening } from '../../platform/process/lifecycle.ts';
+import { startProcessCluster } from '../../platform/process/process-cluster.ts';
 import { readWebheadConfig } from './config.ts';
 import { startStretcher } from './stretcher/process.ts';
 

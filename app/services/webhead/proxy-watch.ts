@@ -2,9 +2,9 @@
 
 import { isIP } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import { isPrivateAddress } from '../../platform/addresses.ts';
-import { forwardedAddresses } from '../../platform/client-ip.ts';
-import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { isPrivateAddress } from '../../platform/http/addresses.ts';
+import { forwardedAddresses } from '../../platform/http/client-ip.ts';
+import { createLogThrottle, type Log } from '../../platform/log/log.ts';
 
 /** A client can forge the header, so warn only after this many consecutive mismatches. */
 const REQUESTS_IN_A_ROW = 10;

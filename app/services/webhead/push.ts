@@ -1,10 +1,10 @@
 /** Sends Web Push messages to devices in the background, with concurrency limits and through the SSRF-guarded agent. */
 
 import { type Dispatcher, request } from 'undici';
-import type { Log } from '../../platform/log.ts';
-import { metricsOf } from '../../platform/metrics.ts';
-import { createRateLimit } from '../../platform/rate-limit.ts';
-import { createWorkQueue, QueueFull, type WorkQueue } from '../../platform/work-queue.ts';
+import { createRateLimit } from '../../platform/concurrency/rate-limit.ts';
+import { createWorkQueue, QueueFull, type WorkQueue } from '../../platform/concurrency/work-queue.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { metricsOf } from '../../platform/metrics/metrics.ts';
 import type { DeviceRecord } from '../../storage/records.ts';
 
 /** Active and queued messages across all accounts. */

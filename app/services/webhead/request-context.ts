@@ -2,8 +2,8 @@
 
 import type { FastifyRequest } from 'fastify';
 import { trimAcceptLanguage } from '../../domain/accounts/accept-language.ts';
-import { clientNetwork } from '../../platform/addresses.ts';
-import { clientIp } from '../../platform/client-ip.ts';
+import { clientNetwork } from '../../platform/http/addresses.ts';
+import { clientIp } from '../../platform/http/client-ip.ts';
 import type { RequestContext } from '../../storage/commands/values.ts';
 
 const USER_AGENT_CHARACTERS_MAX = 255;

@@ -2,9 +2,9 @@
 
 import type { FastifyInstance } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
-import { logConnectionFailures } from '../../platform/connection-log.ts';
-import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
-import { pathPrefixOf } from '../../platform/path-prefix.ts';
+import { logConnectionFailures } from '../../platform/http/connection-log.ts';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http/http-server.ts';
+import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
 import { keepRawBody } from '../../platform/service-call/verifier.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { addBoxHealth, type BoxHealth } from './box-health.ts';

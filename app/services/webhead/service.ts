@@ -2,7 +2,7 @@
 
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import type { OAuthClients } from '../../domain/oauth/clients.ts';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import type { AccountReader } from '../../storage/ports.ts';
 import type { KeysignerClient } from '../keysigner/client.ts';

@@ -2,7 +2,7 @@
 
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
 import type { AccountRecord, SessionRecord } from '../../storage/records.ts';

@@ -2,12 +2,12 @@
 
 import { randomBytes } from 'node:crypto';
 import { allClients } from '../../domain/oauth/clients.ts';
-import { createGuardedAgent } from '../../platform/guarded-agent.ts';
-import { tlsFiles } from '../../platform/http-server.ts';
-import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
-import type { PortSharing } from '../../platform/main-port.ts';
-import { readPairSecrets } from '../../platform/secrets.ts';
+import { createGuardedAgent } from '../../platform/http/guarded-agent.ts';
+import { tlsFiles } from '../../platform/http/http-server.ts';
+import type { PortSharing } from '../../platform/http/main-port.ts';
+import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
+import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import { COMMANDS } from '../../storage/commands/table.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
 import { openDbwriters } from '../../storage/mysql/replication/open.ts';

@@ -11,7 +11,7 @@ import { refreshTokenInHeader, type TokenKind, tokenIdInHeader } from '../../dom
 import type { OAuthClients } from '../../domain/oauth/clients.ts';
 import { type HawkHeader, isHawkHeader, parseHawkHeader, writeHawkHeader } from '../../platform/hawk/header.ts';
 import { hawkMac, portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
-import { createExpiryCheck } from '../../platform/validity-period.ts';
+import { createExpiryCheck } from '../../platform/time/validity-period.ts';
 import type { HawkProof } from '../../storage/commands/values.ts';
 import {
   findSignIn,

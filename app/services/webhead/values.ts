@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { isEmailAddress } from '../../domain/accounts/email-address.ts';
 import { isRedirectUrl } from '../../domain/accounts/redirect-url.ts';
-import { userKeyed } from '../../platform/user-keyed.ts';
+import { userKeyed } from '../../platform/settings/user-keyed.ts';
 import { missingParameter } from './route.ts';
 
 const HEX = /^(?:[a-fA-F0-9]{2})+$/;

@@ -1,7 +1,7 @@
 /** Starts the webhead as a worker of a Node cluster, which reaches the stretcher and the other services by sockets. */
 
-import { FORWARDING_VARIABLE, type Forwarding, forwardingOf } from '../../platform/forwarding.ts';
-import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
+import { FORWARDING_VARIABLE, type Forwarding, forwardingOf } from '../../platform/http/forwarding.ts';
+import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import { startWebhead } from './start.ts';
 import { connectStretcher } from './stretcher/client.ts';
 

@@ -5,7 +5,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ArrayOrObject, QueryOptions, types } from 'cassandra-driver';
-import { withTimeout } from '../../platform/bounded-calls.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
 import { StoreUnavailable } from '../errors.ts';
 import { type CassandraDriver, ROWS_MAX } from './driver.ts';
 import { diagnoseDriverError, isConnectionLost, mayHaveApplied } from './driver-errors.ts';

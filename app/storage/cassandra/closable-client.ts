@@ -4,7 +4,7 @@
  */
 
 import type cassandra from 'cassandra-driver';
-import { withTimeout } from '../../platform/bounded-calls.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
 
 export interface ClosableClient {
   readonly client: cassandra.Client;

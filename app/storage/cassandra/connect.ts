@@ -3,7 +3,7 @@
  * operator's declaration that a region is lost).
  */
 
-import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../platform/log/log.ts';
 import { type CassandraClient, createCassandraClient } from './client.ts';
 import { createMicrosecondClock } from './clock.ts';
 import { type Confirmations, createConfirmations } from './confirmation.ts';

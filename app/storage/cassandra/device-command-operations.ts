@@ -1,6 +1,6 @@
 /** Queues of messages between devices, stored in Cassandra as plain rows with a TTL. */
 
-import { forEachConcurrent } from '../../platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../platform/concurrency/for-each-concurrent.ts';
 import { isQueueFull } from '../account-limits.ts';
 import type { AccountStore } from '../ports.ts';
 import type { CassandraClient } from './client.ts';

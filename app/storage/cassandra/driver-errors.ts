@@ -3,7 +3,7 @@
  * been applied.
  */
 
-import { SecretUnavailable } from '../../platform/secrets.ts';
+import { SecretUnavailable } from '../../platform/settings/secrets.ts';
 import type { CassandraFailure } from './errors.ts';
 import { SchemaRefused } from './schema-version.ts';
 

@@ -4,8 +4,8 @@
  */
 
 import type cassandra from 'cassandra-driver';
-import { withTimeout } from '../../platform/bounded-calls.ts';
-import type { Log } from '../../platform/log.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { StoreSettings } from '../settings.ts';
 import { type ClosableClient, type ClosableClientOptions, closableClient } from './closable-client.ts';
 import type { DriverNodeState } from './driver-errors.ts';

@@ -1,6 +1,6 @@
 /** Polls `picl.fences` for the region that an operator has fenced (declared lost). */
 
-import type { Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log/log.ts';
 import type { CassandraClient } from './client.ts';
 
 /** The fence state from the last successful read, however old. */

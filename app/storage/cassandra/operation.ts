@@ -3,7 +3,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { retry } from '../../platform/waiting.ts';
+import { retry } from '../../platform/concurrency/waiting.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { Requester } from '../ports.ts';
 import type { CassandraClient, NamedValues } from './client.ts';

@@ -3,7 +3,7 @@
  * confirmed by a read in all regions.
  */
 
-import { createWorkQueue, QueueFull } from '../../platform/work-queue.ts';
+import { createWorkQueue, QueueFull } from '../../platform/concurrency/work-queue.ts';
 import { DEVICES_MAX, SESSIONS_MAX } from '../account-limits.ts';
 import type { StoreUnavailable } from '../errors.ts';
 import type { AccountKey, AccountReader, Requester } from '../ports.ts';

@@ -5,8 +5,8 @@
 
 import type cassandra from 'cassandra-driver';
 import * as z from 'zod';
-import { createLogThrottle, type Log } from '../../platform/log.ts';
-import { readJsonSecret, readPreviousJsonSecret } from '../../platform/secrets.ts';
+import { createLogThrottle, type Log } from '../../platform/log/log.ts';
+import { readJsonSecret, readPreviousJsonSecret } from '../../platform/settings/secrets.ts';
 
 const credentialsSchema = z.strictObject({
   username: z.string().min(1).max(64),

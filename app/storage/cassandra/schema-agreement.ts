@@ -3,7 +3,7 @@
  * schema permanently.
  */
 
-import { poll } from '../../platform/waiting.ts';
+import { poll } from '../../platform/concurrency/waiting.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { SchemaReader } from './schema-version.ts';
 

@@ -4,9 +4,9 @@
  */
 
 import { securityVersion } from '../../domain/accounts/security.ts';
+import { forEachConcurrent } from '../../platform/concurrency/for-each-concurrent.ts';
+import type { Clock } from '../../platform/concurrency/waiting.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
-import { forEachConcurrent } from '../../platform/for-each-concurrent.ts';
-import type { Clock } from '../../platform/waiting.ts';
 import { OPERATOR } from '../commands/values.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore } from '../ports.ts';

@@ -2,8 +2,8 @@
 
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { cachedCall } from '../../platform/bounded-calls.ts';
-import { readJsonSecret, readPreviousJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
+import { cachedCall } from '../../platform/concurrency/bounded-calls.ts';
+import { readJsonSecret, readPreviousJsonSecret, SecretUnavailable } from '../../platform/settings/secrets.ts';
 import type { StoreSettings } from '../settings.ts';
 import type { SqlConnection } from '../sql/dialect/dialect.ts';
 import { openMysql } from '../sql/dialect/mysql.ts';

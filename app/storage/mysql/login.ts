@@ -3,9 +3,9 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { describeFileError } from '../../platform/file-errors.ts';
-import { text } from '../../platform/setting-types.ts';
-import { decodeText } from '../../platform/user-json.ts';
+import { describeFileError } from '../../platform/files/file-errors.ts';
+import { text } from '../../platform/settings/setting-types.ts';
+import { decodeText } from '../../platform/settings/user-json.ts';
 
 const DEFAULT_PORT = 3306;
 const PEM_HEADER = '-----BEGIN CERTIFICATE-----';

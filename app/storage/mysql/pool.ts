@@ -3,8 +3,8 @@
  * and cannot change its password.
  */
 
-import { outsideRequests } from '../../platform/request-id.ts';
-import { createWorkQueue } from '../../platform/work-queue.ts';
+import { createWorkQueue } from '../../platform/concurrency/work-queue.ts';
+import { outsideRequests } from '../../platform/http/request-id.ts';
 import type { Session } from './session.ts';
 
 export interface Pool {

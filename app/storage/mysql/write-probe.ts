@@ -3,9 +3,9 @@
  * rollbacks working: a commit waits indefinitely for space in the binary log, and a table fails only when it must grow.
  */
 
-import { singleFlight } from '../../platform/bounded-calls.ts';
+import { singleFlight } from '../../platform/concurrency/bounded-calls.ts';
 import { MINUTE_MS } from '../../platform/durations.ts';
-import { outsideRequests } from '../../platform/request-id.ts';
+import { outsideRequests } from '../../platform/http/request-id.ts';
 import { StoreUnavailable } from '../errors.ts';
 import { MysqlError } from './errors.ts';
 import { fixOf } from './fixes.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { CompiledQuery } from 'kysely';
-import { withTimeout } from '../../platform/bounded-calls.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 
 /** Lookups are padded to a power of two, so a connection prepares at most six statements for each query. */

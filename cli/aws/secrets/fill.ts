@@ -13,7 +13,7 @@ import {
   privateKeySchema,
 } from '../../../app/domain/browserid/assertion-maker.ts';
 import { createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
-import { createPairSecrets } from '../../../app/platform/secrets.ts';
+import { createPairSecrets } from '../../../app/platform/settings/secrets.ts';
 import { createKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { createKeySet } from '../../../app/services/keysigner/key-set.ts';
 import { mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';

@@ -1,7 +1,7 @@
 /** Finds instances launched before a given time, which may still use old secret values. */
 
 import type { Instance } from '@aws-sdk/client-ec2';
-import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
 import type { Environment } from '../../../regions/schema.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Waits for secrets to replicate to other regions and prints the progress. */
 
-import { type Output, progressLine } from '../../../app/cli/options.ts';
-import { poll, systemClock } from '../../../app/platform/waiting.ts';
+import { poll, systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import { type Output, progressLine } from '../../../app/platform/terminal/output.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import type { ReplicaState, SecretStore } from './secret-store.ts';
 

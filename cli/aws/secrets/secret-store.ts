@@ -7,8 +7,8 @@ import type {
   SecretVersionsListEntry,
 } from '@aws-sdk/client-secrets-manager';
 import type * as z from 'zod';
-import { timeoutOptions, wrapAwsError } from '../../../app/platform/aws.ts';
-import { tryParseJson } from '../../../app/platform/json-depth.ts';
+import { timeoutOptions, wrapAwsError } from '../../../app/platform/aws/aws.ts';
+import { tryParseJson } from '../../../app/platform/text/json-depth.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 
 export interface SecretState {

@@ -3,7 +3,7 @@
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { HINT_WINDOW_MS } from '../../../app/cassandra/node/configuration/description.ts';
-import { type Clock, poll } from '../../../app/platform/waiting.ts';
+import { type Clock, poll } from '../../../app/platform/concurrency/waiting.ts';
 
 /**
  * How long to watch for a heartbeat. A heartbeat increments every second and propagates within a few seconds, and a

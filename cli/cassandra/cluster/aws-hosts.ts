@@ -14,9 +14,9 @@ import {
   parseNodeParameters,
 } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
-import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
-import type { Clock } from '../../../app/platform/waiting.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
+import type { Clock } from '../../../app/platform/concurrency/waiting.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { stackName } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { CommandFailed, runCommand } from '../../aws/run-command.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { CloudFormationClient, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
-import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
+import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
 import { security } from '../../../app/storage/cassandra/migrations/0008-security.ts';
 import { migrationTitle } from '../../../app/storage/cassandra/migrations/list.ts';
 import { stackName } from '../../../lib/names.ts';

@@ -11,9 +11,9 @@ import {
   loginFromSecretVersions,
 } from '../../../app/cassandra/admin/logins.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
-import { isLoopback } from '../../../app/platform/addresses.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import { isLoopback } from '../../../app/platform/http/addresses.ts';
 import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
 import { accountsUrl, internalName, journalArn } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';

@@ -2,7 +2,7 @@
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
 
 /** Returns the distinct major versions. In Cassandra these have two components, so `5.0.9` gives `5.0`. */
 export function distinctMajorVersions(versions: readonly string[]): readonly string[] {

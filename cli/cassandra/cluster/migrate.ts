@@ -2,9 +2,10 @@
 
 import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { migrationText } from '../../../app/cassandra/admin/steps/schema.ts';
-import type { Endpoint, Output } from '../../../app/cli/options.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import type { Endpoint } from '../../../app/cli/options.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
 import { listPendingMigrations, migrateCassandra } from '../../../app/storage/cassandra/migrate.ts';
 import { processLabel } from '../../project/this-process.ts';
 import { findNodesWithoutHeartbeat } from './alive.ts';

@@ -1,8 +1,8 @@
 /** Checks that all Cassandra nodes have the same schema version before a migration runs. */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
-import type { Clock } from '../../../app/platform/waiting.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import type { Clock } from '../../../app/platform/concurrency/waiting.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import type { ClusterTarget } from './target.ts';
 

@@ -1,7 +1,7 @@
 /** Resolves the Cassandra cluster that a command targets, from an environment name or a `--ring` file. */
 
 import type { Endpoint } from '../../../app/cli/options.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
 import type { ClusterTarget } from './target.ts';
 
 export interface TargetOptions {

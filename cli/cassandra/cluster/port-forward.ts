@@ -2,7 +2,7 @@
 
 import { connect } from 'node:net';
 import type { Endpoint } from '../../../app/cli/options.ts';
-import { type Clock, poll } from '../../../app/platform/waiting.ts';
+import { type Clock, poll } from '../../../app/platform/concurrency/waiting.ts';
 
 /**
  * Interval between keep-alive connections. By default, Session Manager closes a session after 20 idle minutes, and

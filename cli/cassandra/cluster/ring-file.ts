@@ -13,9 +13,9 @@ import { cassandraLoginSchema, loginFromSecretVersions } from '../../../app/cass
 import { runNodeCommand } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
-import { readJsonSecret, readPreviousJsonSecret } from '../../../app/platform/secrets.ts';
-import { decodeText, parseUserJson } from '../../../app/platform/user-json.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { readJsonSecret, readPreviousJsonSecret } from '../../../app/platform/settings/secrets.ts';
+import { decodeText, parseUserJson } from '../../../app/platform/settings/user-json.ts';
 import type { Backups, ClusterTarget } from './target.ts';
 
 const node = z.object({

@@ -2,8 +2,8 @@
 
 import dns from 'node:dns/promises';
 import type { Endpoint } from '../../../app/cli/options.ts';
-import { explain } from '../../../app/platform/explain.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { internalName } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
-import { retry } from '../../../app/platform/waiting.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { retry } from '../../../app/platform/concurrency/waiting.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 

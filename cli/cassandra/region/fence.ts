@@ -6,9 +6,10 @@
 import { type ClusterPlan, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { type Consistency, type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { readReplicatingRegions, readReplication } from '../../../app/cassandra/admin/replication.ts';
-import type { Endpoint, Output } from '../../../app/cli/options.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import type { Endpoint } from '../../../app/cli/options.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
 import { activeFence, type Fence, RETURNING_PREFIX } from '../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { confirmByName, type Prompt } from '../../project/this-process.ts';

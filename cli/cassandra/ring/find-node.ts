@@ -1,7 +1,7 @@
 /** Resolves the `--node` option of the `picl-idp ring` commands to a configured Cassandra node. */
 
 import type { ClusterPlan, PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
 
 /** @throws ClusterRefused listing the valid names. */
 export function findNode({ nodes }: ClusterPlan, name: string): PlannedNode {

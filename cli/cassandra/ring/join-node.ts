@@ -2,7 +2,7 @@
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { JoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
-import { ClusterRefused, waitForCondition } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/platform/concurrency/wait-for-condition.ts';
 import { STEPS } from './step-names.ts';
 import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from './steps.ts';
 import { describeUnhealthy, readStatusDuringStartup } from './survey.ts';

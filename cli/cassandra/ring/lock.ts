@@ -8,7 +8,7 @@
  */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { type Clock, retry } from '../../../app/platform/waiting.ts';
+import { type Clock, retry } from '../../../app/platform/concurrency/waiting.ts';
 import { createLeaseContender, type Lease, leaseOf, tryLwt } from '../../../app/storage/cassandra/lease.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';

@@ -2,9 +2,10 @@
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import type { Endpoint, Output } from '../../../app/cli/options.ts';
-import { withTimeout } from '../../../app/platform/bounded-calls.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import type { Endpoint } from '../../../app/cli/options.ts';
+import { withTimeout } from '../../../app/platform/concurrency/bounded-calls.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
 import { confirmByName, type Prompt, processLabel } from '../../project/this-process.ts';
 import { openTarget, type TargetOptions } from '../cluster/open-target.ts';
 import type { ClusterTarget } from '../cluster/target.ts';

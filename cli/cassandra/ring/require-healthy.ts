@@ -1,8 +1,8 @@
 /** Health checks that run before a `picl-idp ring` command stops a Cassandra node or moves its data. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
-import { poll } from '../../../app/platform/waiting.ts';
+import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { poll } from '../../../app/platform/concurrency/waiting.ts';
 import { requireSameMajorVersion } from '../cluster/major-version.ts';
 import type { StepContext } from './steps.ts';
 import { describeUnhealthy } from './survey.ts';

@@ -4,7 +4,7 @@
  */
 
 import { KEYSPACES, type PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
+import { waitForCondition } from '../../../app/platform/concurrency/wait-for-condition.ts';
 import { STEPS } from './step-names.ts';
 import { runStep, type StepContext } from './steps.ts';
 

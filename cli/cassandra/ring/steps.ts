@@ -2,8 +2,8 @@
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
-import type { Clock } from '../../../app/platform/waiting.ts';
+import { waitForCondition } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import type { Clock } from '../../../app/platform/concurrency/waiting.ts';
 import type { StepName } from './step-names.ts';
 
 export interface StepProgress extends StepName {

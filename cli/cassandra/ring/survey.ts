@@ -4,7 +4,7 @@ import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../../a
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { NodeOverview } from '../../../app/cassandra/node/commands/overview.ts';
 import type { NodeStatus } from '../../../app/cassandra/node/health/status.ts';
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 
 export interface NodeReport {
   readonly node: PlannedNode;

@@ -1,7 +1,7 @@
 /** Runs `picl-idp cluster init`, `cluster migrate` and `keys renew --passwords` on Aurora. All are safe to repeat. */
 
 import { sql } from 'kysely';
-import type { Output } from '../../../app/cli/options.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import type { MysqlFile } from '../../../app/storage/mysql/connection-file.ts';
 import type { MysqlError } from '../../../app/storage/mysql/errors.ts';

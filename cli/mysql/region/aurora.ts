@@ -1,7 +1,7 @@
 /** Switchover and failover of an environment's Aurora global database. */
 
 import { sql } from 'kysely';
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import type { MysqlFile } from '../../../app/storage/mysql/connection-file.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';

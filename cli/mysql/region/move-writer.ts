@@ -5,8 +5,8 @@
 
 import { sql } from 'kysely';
 import { uidAfterLoss } from '../../../app/domain/assignments/least-uid.ts';
-import { explain } from '../../../app/platform/explain.ts';
-import { poll, systemClock } from '../../../app/platform/waiting.ts';
+import { poll, systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { type ReplicationRow, readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import { raiseSequences } from '../../../app/storage/mysql/sequences.ts';
 import type { Sequences, SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';

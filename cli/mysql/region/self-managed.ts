@@ -3,8 +3,8 @@
 import { resolve } from 'node:path';
 import { type RawBuilder, sql } from 'kysely';
 import * as z from 'zod';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
-import { regionName } from '../../../app/platform/setting-types.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
+import { regionName } from '../../../app/platform/settings/setting-types.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import { mysqlFileSchema, resolveMysqlFile } from '../../../app/storage/mysql/connection-file.ts';
 import { mysqlUrl, parseMysqlUrl } from '../../../app/storage/mysql/login.ts';

@@ -1,9 +1,9 @@
 /** Finds the backups of an environment's accounts: those of its cluster, those of deleted clusters, and snapshots. */
 
 import type { DBCluster, DBClusterAutomatedBackup, DBClusterSnapshot } from '@aws-sdk/client-rds';
-import type { Output } from '../../../app/cli/options.ts';
-import { isAwsError, timeoutOptions } from '../../../app/platform/aws.ts';
-import { explain } from '../../../app/platform/explain.ts';
+import { isAwsError, timeoutOptions } from '../../../app/platform/aws/aws.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { auroraClusterName, syncClusterName } from '../../../lib/names.ts';
 import { hasStore, primaryRegion, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';

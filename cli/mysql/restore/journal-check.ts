@@ -1,6 +1,6 @@
 /** Checks that the journals have everything that was revoked since a backup, and says what a restore undoes if not. */
 
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { summarizeJournal } from '../../cassandra/ring/restore/journals.ts';
 import type { AuroraWriter } from '../aurora/access.ts';

@@ -1,9 +1,9 @@
 /** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
 
 import { query } from '../../../app/cli/store/sql/export.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
-import { explain } from '../../../app/platform/explain.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { replayEntries, replayEntry } from '../../../app/storage/journal/replay.ts';

@@ -1,6 +1,6 @@
 /** Creates and deletes the temporary Aurora cluster into which RDS restores a backup. */
 
-import { timeoutOptions } from '../../../app/platform/aws.ts';
+import { timeoutOptions } from '../../../app/platform/aws/aws.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../app/platform/durations.ts';
 import type { MysqlError } from '../../../app/storage/mysql/errors.ts';
 import { AURORA_ENGINE, RDS_CA } from '../../../lib/mysql/engine.ts';

@@ -1,9 +1,9 @@
 /** Runs `picl-idp sync evacuate`. Every AWS call goes to the surviving region, which may be either one. */
 
-import { askYesNo } from '../../../app/cli/ask.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
-import { type Output, progressLine } from '../../../app/cli/options.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import { askYesNo } from '../../../app/platform/terminal/ask.ts';
+import { type Output, progressLine } from '../../../app/platform/terminal/output.ts';
 import { otherSyncNode, servingStore } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';

@@ -2,7 +2,7 @@
 
 import { moveUsers } from '../../../app/cli/assignments/drain.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
-import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../app/platform/password-advice.ts';
+import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../app/platform/firefox/password-advice.ts';
 import type { NodeWriter } from '../../../app/storage/commands/table.ts';
 import { servingStore } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';

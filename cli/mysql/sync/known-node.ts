@@ -1,8 +1,8 @@
 /** Checks that the deployed dbwriters know a storage node, before it gets its first users. */
 
 import { CloudFormation } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
-import { explain } from '../../../app/platform/explain.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { stackName } from '../../../lib/names.ts';
 import { servingRegions, syncNodesOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';

@@ -1,10 +1,10 @@
 /** Runs `picl-idp sync init`, `sync migrate` and `keys renew --sync`. All are safe to repeat. */
 
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
-import type { Output } from '../../../app/cli/options.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
-import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { waitForCondition } from '../../../app/platform/concurrency/wait-for-condition.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
 import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import { ensureUser } from '../../../app/storage/mysql/roles.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';

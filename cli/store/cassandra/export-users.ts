@@ -3,7 +3,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
 import { canonicalUser, type Placement, type Records } from '../../../app/cli/store/records.ts';
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { hasAbandonedUid, storedAssignment } from '../../../app/storage/cassandra/assignments/assignment-row.ts';
 import { PURGE_ENTRY, purgeEntryRecord } from '../../../app/storage/cassandra/assignments/columns.ts';
 import { createNodeList } from '../../../app/storage/cassandra/assignments/node-list.ts';

@@ -5,7 +5,7 @@ import type { ExportPort } from '../../../app/cli/store/ports.ts';
 import { KINDS, type Kind, portableCursor, type Records } from '../../../app/cli/store/records.ts';
 import { skippedSecondFactor } from '../../../app/domain/accounts/security.ts';
 import { SERVICE_PATTERNS } from '../../../app/domain/assignments/services.ts';
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { ASSIGNMENT, NODE, nodeRecord } from '../../../app/storage/cassandra/assignments/columns.ts';
 import { uidCounterName } from '../../../app/storage/cassandra/assignments/counters.ts';
 import { ASSIGNMENT_STATEMENTS } from '../../../app/storage/cassandra/assignments/statements.ts';

@@ -6,7 +6,7 @@ import { type CqlSession, connectAsOperator, openCqlSession } from '../../../app
 import type { CassandraLogins } from '../../../app/cassandra/admin/logins.ts';
 import { SERVICE_ROLES } from '../../../app/cassandra/admin/steps/roles.ts';
 import type { MovableStore } from '../../../app/cli/store/ports.ts';
-import { retry, systemClock } from '../../../app/platform/waiting.ts';
+import { retry, systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';

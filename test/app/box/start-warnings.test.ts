@@ -10,7 +10,7 @@ import { openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import { loadBoxConfig, type StartRequest } from '../../../app/box/options/options.ts';
 import { resolveStorageNode } from '../../../app/box/plan/built-in-storage.ts';
 import { type ReplacedPorts, startWarnings } from '../../../app/box/start-warnings.ts';
-import { SecretUnavailable } from '../../../app/platform/secrets.ts';
+import { SecretUnavailable } from '../../../app/platform/settings/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const PRODUCTION = [

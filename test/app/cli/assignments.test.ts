@@ -13,8 +13,8 @@ import {
   withNewNodeSecret,
 } from '../../../app/domain/assignments/signing-secret.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
-import { listeningPort } from '../../../app/platform/http-server.ts';
-import { writeSecretFile } from '../../../app/platform/secret-file.ts';
+import { listeningPort } from '../../../app/platform/http/http-server.ts';
+import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
 import { createNodeCommands } from '../../../app/services/dbwriter/assignments/nodes.ts';
 import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
 import { NODE_COMMANDS } from '../../../app/storage/commands/table.ts';

@@ -11,7 +11,7 @@ import {
   withNewNodeSecret,
   withNodeSecret,
 } from '../../../app/domain/assignments/signing-secret.ts';
-import { writeSecretFile } from '../../../app/platform/secret-file.ts';
+import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
 import { until } from '../../../tools/waiting.ts';
 import { echoToken, type NodeResponse, type StorageNode, startStorageNode } from '../../support/storage-node.ts';
 import { tempDir } from '../../support/temp-dir.ts';

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { openMailer } from '../../../app/mail/mailer.ts';
 import { renderMail } from '../../../app/mail/render.ts';
 import { openSesTransport } from '../../../app/mail/transport-ses.ts';
-import { readQueue } from '../../../app/platform/queue-reader.ts';
+import { readQueue } from '../../../app/platform/aws/queue-reader.ts';
 import { readBounceMessage } from '../../../app/services/dbwriter/bounces.ts';
 import { until } from '../../../tools/waiting.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';

@@ -3,7 +3,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { expect, test } from '@jest/globals';
 import { createLocalJWKSet, errors, jwtVerify } from 'jose';
-import { verifyAccessToken } from '../../../app/platform/access-token-verifier.ts';
+import { verifyAccessToken } from '../../../app/platform/crypto/access-token-verifier.ts';
 
 const NOW = 1_700_000_000;
 const issuer = 'https://accounts.example';

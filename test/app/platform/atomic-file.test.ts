@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { replaceFileSync, writeFileAtomically } from '../../../app/platform/atomic-file.ts';
+import { replaceFileSync, writeFileAtomically } from '../../../app/platform/files/atomic-file.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 let folder: string;

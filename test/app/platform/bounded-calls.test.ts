@@ -1,8 +1,8 @@
 /** Tests cached calls, timeouts and restart backoff. */
 
 import { expect, test } from '@jest/globals';
-import { cachedCall, withTimeout } from '../../../app/platform/bounded-calls.ts';
-import { createRestartBackoff } from '../../../app/platform/restart-backoff.ts';
+import { cachedCall, withTimeout } from '../../../app/platform/concurrency/bounded-calls.ts';
+import { createRestartBackoff } from '../../../app/platform/process/restart-backoff.ts';
 
 function setUp() {
   const asked: PromiseWithResolvers<number>[] = [];

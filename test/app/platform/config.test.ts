@@ -1,7 +1,7 @@
 /** Tests configuration parsing and its error messages. */
 
 import { describe, expect, test } from '@jest/globals';
-import { ConfigError } from '../../../app/platform/config.ts';
+import { ConfigError } from '../../../app/platform/settings/config.ts';
 import { readDbwriterConfig } from '../../../app/services/dbwriter/config.ts';
 import { readKeysignerConfig } from '../../../app/services/keysigner/config.ts';
 import { readWebheadConfig } from '../../../app/services/webhead/config.ts';

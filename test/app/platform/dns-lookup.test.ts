@@ -1,7 +1,7 @@
 /** The name lookup of the guarded agent. */
 
 import { expect, test } from '@jest/globals';
-import { createDnsLookup } from '../../../app/platform/dns-lookup.ts';
+import { createDnsLookup } from '../../../app/platform/http/dns-lookup.ts';
 
 const NOT_FOUND = Object.assign(new Error('not found'), { code: 'ENOTFOUND' });
 

@@ -2,7 +2,7 @@
 
 import { runInNewContext } from 'node:vm';
 import { expect, test } from '@jest/globals';
-import { accountPreferences, autoConfigFiles, userJsFile } from '../../../app/platform/firefox-preferences.ts';
+import { accountPreferences, autoConfigFiles, userJsFile } from '../../../app/platform/firefox/firefox-preferences.ts';
 
 test('user.js allows HTTP only for an http URL', () => {
   expect(userJsFile(accountPreferences('https://example.org/sync')).text).toBe(

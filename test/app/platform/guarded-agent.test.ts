@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { request } from 'undici';
-import { AddressRefused, createGuardedAgent, isPublicAddress } from '../../../app/platform/guarded-agent.ts';
+import { AddressRefused, createGuardedAgent, isPublicAddress } from '../../../app/platform/http/guarded-agent.ts';
 
 const LIMITS = { connectionsMax: 1, timeoutMs: 30_000, responseBytesMax: 1000 };
 

@@ -2,8 +2,8 @@
 
 import { createHash, createHmac } from 'node:crypto';
 import { expect, test } from '@jest/globals';
+import { hmacSha256Text, sha256 } from '../../../app/platform/crypto/hmac.ts';
 import { hawkPayloadHash } from '../../../app/platform/hawk/mac.ts';
-import { hmacSha256Text, sha256 } from '../../../app/platform/hmac.ts';
 
 test('SHA-256 gives the bytes of the test vector of FIPS 180', () => {
   expect(sha256('abc').toString('hex')).toBe('ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad');

@@ -12,7 +12,7 @@ import {
   type HttpServerOptions,
   listeningPort,
   registerProbes,
-} from '../../../app/platform/http-server.ts';
+} from '../../../app/platform/http/http-server.ts';
 import { until } from '../../../tools/waiting.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
 import { tempDir } from '../../support/temp-dir.ts';

@@ -1,9 +1,9 @@
 /** The bound on the nesting depth of JSON, alone and in the body parsers of the HTTP servers. */
 
 import { describe, expect, test } from '@jest/globals';
-import { createHttpServer } from '../../../app/platform/http-server.ts';
-import { isJsonTooDeep, parseBoundedJson } from '../../../app/platform/json-depth.ts';
+import { createHttpServer } from '../../../app/platform/http/http-server.ts';
 import { keepRawBody } from '../../../app/platform/service-call/verifier.ts';
+import { isJsonTooDeep, parseBoundedJson } from '../../../app/platform/text/json-depth.ts';
 
 const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
 

@@ -1,7 +1,7 @@
 /** Tests error serialization and redaction for the log. */
 
 import { expect, test } from '@jest/globals';
-import { describeError, describeReason, redactSecrets } from '../../../app/platform/log-errors.ts';
+import { describeError, describeReason, redactSecrets } from '../../../app/platform/log/log-errors.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 
 const TOKEN = 'ab'.repeat(32);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { client as hawk } from '@hapi/hawk';
 import { expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
-import { type LogObject, readJsonLine } from '../../../app/platform/log-lines.ts';
+import { type LogObject, readJsonLine } from '../../../app/platform/log/log-lines.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { until } from '../../../tools/waiting.ts';
 

@@ -1,8 +1,8 @@
 /** Tests the limits on log lines that clients can cause. */
 
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { createLogger, type Log } from '../../../app/platform/log.ts';
-import { accountLog, limitedLog, summarizeSuppressedLines } from '../../../app/platform/log-limit.ts';
+import { createLogger, type Log } from '../../../app/platform/log/log.ts';
+import { accountLog, limitedLog, summarizeSuppressedLines } from '../../../app/platform/log/log-limit.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
 
 let lines: Record<string, unknown>[];

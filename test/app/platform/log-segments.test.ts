@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../app/platform/durations.ts';
-import { createLogger } from '../../../app/platform/log.ts';
-import { createSegmentWriter } from '../../../app/platform/log-segments.ts';
+import { createLogger } from '../../../app/platform/log/log.ts';
+import { createSegmentWriter } from '../../../app/platform/log/log-segments.ts';
 import { testOnLinux } from '../../support/linux-only.ts';
 
 const START = Date.UTC(2026, 11, 22, 10, 15, 0, 123);
@@ -91,7 +91,7 @@ const CUT_WRITER = `
 `;
 
 testOnLinux('counts a partially written line as dropped, and starts the next on a new line', () => {
-  const module = join(process.cwd(), 'app/platform/log-segments.ts');
+  const module = join(process.cwd(), 'app/platform/log/log-segments.ts');
   const flags = ['--disable-warning=ExperimentalWarning', '--input-type=module', '--eval', CUT_WRITER];
   const { status, signal, stderr } = spawnSync(process.execPath, [...flags, module, folder], { encoding: 'utf8' });
   expect({ status, signal, stderr }).toEqual({ status: 0, signal: null, stderr: '' });

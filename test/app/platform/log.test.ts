@@ -1,7 +1,7 @@
 /** Tests the logger's output format and field types. */
 
 import { expect, test } from '@jest/globals';
-import { createLogger, type Log } from '../../../app/platform/log.ts';
+import { createLogger, type Log } from '../../../app/platform/log/log.ts';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../../app/platform/log-fields.ts';
 
 function recordingLog(): { log: Log; lines: Record<string, unknown>[] } {

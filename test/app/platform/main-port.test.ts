@@ -6,9 +6,9 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { limitConnections } from '../../../app/platform/connection-limit.ts';
-import { forwardingOf } from '../../../app/platform/forwarding.ts';
-import { createHttpServer } from '../../../app/platform/http-server.ts';
+import { limitConnections } from '../../../app/platform/http/connection-limit.ts';
+import { forwardingOf } from '../../../app/platform/http/forwarding.ts';
+import { createHttpServer } from '../../../app/platform/http/http-server.ts';
 import { until } from '../../../tools/waiting.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 

@@ -1,10 +1,10 @@
 /** Tests the metrics registry, its log line and the request metrics. */
 
 import { afterEach, expect, test } from '@jest/globals';
-import { createHttpServer } from '../../../app/platform/http-server.ts';
-import { createLogger } from '../../../app/platform/log.ts';
-import { createMetrics, logMetrics } from '../../../app/platform/metrics.ts';
-import { measureRequests } from '../../../app/platform/request-metrics.ts';
+import { createHttpServer } from '../../../app/platform/http/http-server.ts';
+import { createLogger } from '../../../app/platform/log/log.ts';
+import { createMetrics, logMetrics } from '../../../app/platform/metrics/metrics.ts';
+import { measureRequests } from '../../../app/platform/metrics/request-metrics.ts';
 import { until } from '../../../tools/waiting.ts';
 
 let end: (() => void) | undefined;

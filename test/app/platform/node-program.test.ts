@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { constants, copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { nodeProgram } from '../../../app/platform/node-program.ts';
+import { nodeProgram } from '../../../app/platform/process/node-program.ts';
 import { testOnLinux } from '../../support/linux-only.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -17,7 +17,7 @@ testOnLinux('returns a working path after the executable is deleted', () => {
   const program = `
     import { execFileSync } from 'node:child_process';
     import { rmSync } from 'node:fs';
-    import { nodeProgram } from './app/platform/node-program.ts';
+    import { nodeProgram } from './app/platform/process/node-program.ts';
     rmSync(process.execPath);
     process.stdout.write(execFileSync(nodeProgram(), ['--print', '6 * 7']));`;
   expect(execFileSync(node, ['--input-type=module', '--eval', program], { encoding: 'utf8' })).toBe('42\n');

@@ -1,8 +1,8 @@
 /** Tests how the limits on connections follow the limit on open files. */
 
 import { expect, test } from '@jest/globals';
-import { fitConnections, OPEN_FILES_NEEDED } from '../../../app/platform/open-files-limit.ts';
-import { PUBLIC_CONNECTIONS_MAX } from '../../../app/platform/public-port.ts';
+import { PUBLIC_CONNECTIONS_MAX } from '../../../app/platform/http/public-port.ts';
+import { fitConnections, OPEN_FILES_NEEDED } from '../../../app/platform/process/open-files-limit.ts';
 import { INTERNAL_LIMITS } from '../../../app/services/syncstorage/limits.ts';
 
 test.each([

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { request } from 'undici';
-import { createOutboundAgent } from '../../../app/platform/outbound-proxy.ts';
+import { createOutboundAgent } from '../../../app/platform/http/outbound-proxy.ts';
 
 const tunnels: string[] = [];
 const proxy = createServer((_request, response) => response.end('direct')).on('connect', ({ url = '' }, socket) => {

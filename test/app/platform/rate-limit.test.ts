@@ -1,7 +1,7 @@
 /** Tests the token bucket rate limiter. */
 
 import { expect, test } from '@jest/globals';
-import { createRateLimit } from '../../../app/platform/rate-limit.ts';
+import { createRateLimit } from '../../../app/platform/concurrency/rate-limit.ts';
 
 function limitWithClock(options: { burst: number; perMinute: number; keysMax: number }) {
   const clock = { now: 1_000_000 };

@@ -3,7 +3,7 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
-import { readSecret } from '../../../app/platform/secrets.ts';
+import { readSecret } from '../../../app/platform/settings/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 let folder: string;

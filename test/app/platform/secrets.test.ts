@@ -5,8 +5,8 @@ import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { writeSecretFile } from '../../../app/platform/secret-file.ts';
-import { readPairSecrets, readSecret } from '../../../app/platform/secrets.ts';
+import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
+import { readPairSecrets, readSecret } from '../../../app/platform/settings/secrets.ts';
 import { setEnvironment } from '../../../tools/test-environment.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 

@@ -4,14 +4,14 @@ import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { createHttpServer, listeningPort } from '../../../app/platform/http-server.ts';
-import { readPairSecrets, readSecret, SecretUnavailable } from '../../../app/platform/secrets.ts';
+import { createHttpServer, listeningPort } from '../../../app/platform/http/http-server.ts';
 import {
   createServiceCaller,
   NeighbourUnavailable,
   type ServiceCaller,
 } from '../../../app/platform/service-call/caller.ts';
 import { requireSignedCalls } from '../../../app/platform/service-call/verifier.ts';
+import { readPairSecrets, readSecret, SecretUnavailable } from '../../../app/platform/settings/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { startResetter } from '../../support/zones.ts';
 

@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { loadBoxConfig } from '../../../app/box/options/options.ts';
 import { smtpLogin } from '../../../app/mail/smtp-login.ts';
-import { decodeText, describeIssues, parseUserJson } from '../../../app/platform/user-json.ts';
+import { decodeText, describeIssues, parseUserJson } from '../../../app/platform/settings/user-json.ts';
 
 const LOGIN = '{"username":"zoë","password":"hunter2"}';
 

@@ -1,7 +1,7 @@
 /** Tests that a short-lived credential stays expired when the system clock is set back. */
 
 import { expect, test } from '@jest/globals';
-import { createExpiryCheck, createSignInCheck } from '../../../app/platform/validity-period.ts';
+import { createExpiryCheck, createSignInCheck } from '../../../app/platform/time/validity-period.ts';
 
 const MINUTE_MS = 60_000;
 const NOON = 1_700_000_000_000;

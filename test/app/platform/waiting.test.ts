@@ -1,7 +1,7 @@
 /** Tests the shared polling loops. */
 
 import { expect, test } from '@jest/globals';
-import { poll } from '../../../app/platform/waiting.ts';
+import { poll } from '../../../app/platform/concurrency/waiting.ts';
 
 test('polls with a growing interval until the timeout, and returns the last result', async () => {
   let now = 0;

@@ -1,7 +1,7 @@
 /** Tests the work queue's limits, cancellation and fairness. */
 
 import { expect, test } from '@jest/globals';
-import { createWorkQueue, QueueFull } from '../../../app/platform/work-queue.ts';
+import { createWorkQueue, QueueFull } from '../../../app/platform/concurrency/work-queue.ts';
 
 const newSignal = () => new AbortController().signal;
 

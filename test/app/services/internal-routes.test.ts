@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../app/platform/hawk/mac.ts';
-import { writeSecretFile } from '../../../app/platform/secret-file.ts';
-import { type PairSecrets, readPairSecrets } from '../../../app/platform/secrets.ts';
+import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
+import { type PairSecrets, readPairSecrets } from '../../../app/platform/settings/secrets.ts';
 import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
 import {
   ASSIGNMENT_COMMANDS,

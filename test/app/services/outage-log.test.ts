@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
 import { pino } from 'pino';
-import { createHttpServer } from '../../../app/platform/http-server.ts';
+import { createHttpServer } from '../../../app/platform/http/http-server.ts';
 import { createDbwriterServer } from '../../../app/services/dbwriter/server.ts';
 import { registerErrorHandlers } from '../../../app/services/webhead/error-responses.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { ConfigError, readConfig } from '../../../app/platform/config.ts';
+import { ConfigError, readConfig } from '../../../app/platform/settings/config.ts';
 import { checkStore, storeOf, storeSettings } from '../../../app/storage/settings.ts';
 
 const SCHEMA = z

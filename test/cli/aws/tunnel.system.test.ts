@@ -13,7 +13,7 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { withFreePort } from '../../../app/box/network/ports.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
-import { createPairSecrets } from '../../../app/platform/secrets.ts';
+import { createPairSecrets } from '../../../app/platform/settings/secrets.ts';
 import { openPortSession } from '../../../cli/aws/port-session.ts';
 import { openTunnel } from '../../../cli/aws/tunnel.ts';
 import { environmentTarget } from '../../../cli/cassandra/cluster/environment-target.ts';

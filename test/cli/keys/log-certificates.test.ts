@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createLogCa, createLogCertificate } from '../../../app/cli/keys/log-certificates.ts';
-import type { LogCertificate } from '../../../app/platform/log-certificate.ts';
+import type { LogCertificate } from '../../../app/platform/log/log-certificate.ts';
 
 const ROUTERS = 'logs.internal.example.org';
 const AGENTS = 'agent.logs.internal.example.org';

@@ -12,7 +12,7 @@ import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
 import { seed } from '../../../app/loadtest/store/seed.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import { readKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';

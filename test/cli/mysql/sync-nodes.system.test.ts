@@ -8,8 +8,8 @@ import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globa
 import { Agent, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
 import { findPorts } from '../../../app/box/network/ports.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
-import type { Output } from '../../../app/cli/options.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
 import { logInToMysql } from '../../../app/storage/mysql/connection-file.ts';
 import { mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
 import { declaredSecrets } from '../../../cli/aws/secrets/declared-secrets.ts';

@@ -13,7 +13,7 @@ import { rotateSecret } from '../../../app/cli/assignments/secrets.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import { datedSecrets } from '../../../app/domain/assignments/node-secrets.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import { logInToMysql } from '../../../app/storage/mysql/connection-file.ts';
 import { mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
 import { declaredSecrets } from '../../../cli/aws/secrets/declared-secrets.ts';

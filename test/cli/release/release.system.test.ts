@@ -113,7 +113,7 @@ test('the hash needs no build and changes only with the release inputs', () => {
     return found;
   };
   const relevantEdits = [
-    edited('app/platform/log.ts', (text) => `${text}\n`),
+    edited('app/platform/log/log.ts', (text) => `${text}\n`),
     edited('app/host/units/picl-idp-webhead.service', (text) => `${text}\n`),
     edited('cli/release/bundle.ts', (text) => `${text}\n`),
     edited('cli/release/pages.ts', (text) => `${text}\n`),

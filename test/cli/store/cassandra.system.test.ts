@@ -10,7 +10,7 @@ import { initializeCluster } from '../../../app/cassandra/admin/initialize-clust
 import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
 import { revokePermissions } from '../../../app/cassandra/admin/steps/roles.ts';
 import { managementUrl } from '../../../app/cassandra/node/management/client.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { listPendingMigrations } from '../../../app/storage/cassandra/migrate.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
 import { isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';

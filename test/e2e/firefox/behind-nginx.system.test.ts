@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import type { Preferences } from '../../../app/platform/firefox-preferences.ts';
+import type { Preferences } from '../../../app/platform/firefox/firefox-preferences.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { descendantProcesses } from '../../../tools/rigs/processes.ts';
 import { FIREFOX_WAIT, signIn, syncs } from '../../../tools/rigs/syncing-firefox.ts';

@@ -4,7 +4,7 @@ import { appendFileSync, copyFileSync, cpSync, existsSync, readFileSync, writeFi
 import { basename, dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { externalPreferences } from '../../../app/box/external-accounts/firefox-preferences.ts';
-import { autoConfigFiles } from '../../../app/platform/firefox-preferences.ts';
+import { autoConfigFiles } from '../../../app/platform/firefox/firefox-preferences.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
 import { FIREFOX_WAIT, signIn, signUp, syncs } from '../../../tools/rigs/syncing-firefox.ts';

@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { createLogger } from '../../../app/platform/log.ts';
+import { createLogger } from '../../../app/platform/log/log.ts';
 
 const LINES_AT_ONCE = 20;
 const PAUSE_MS = 10;

@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSegments } from '../../../app/host/log-agent/segments.ts';
 import { superviseAgent } from '../../../app/host/log-agent/stalled-agent.ts';
-import { createLogger } from '../../../app/platform/log.ts';
+import { createLogger } from '../../../app/platform/log/log.ts';
 import { type Agent, makeFolders, startAgent, type TestCa } from '../../../tools/rigs/log-agent.ts';
 
 /** Shifts the clock so that a stalled agent is restarted after 30 seconds instead of the log cleaner's ten minutes. */

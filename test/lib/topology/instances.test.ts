@@ -6,7 +6,7 @@ import { readCassandraNodeConfig } from '../../../app/cassandra/node/config.ts';
 import { readAttachConfig } from '../../../app/host/boot/config.ts';
 import { readLogAgentConfig } from '../../../app/host/log-agent/config.ts';
 import { readMailSinkConfig } from '../../../app/mail/sink/config.ts';
-import type { Environment } from '../../../app/platform/config.ts';
+import type { Environment } from '../../../app/platform/settings/config.ts';
 import { readDbwriterConfig } from '../../../app/services/dbwriter/config.ts';
 import { readKeysignerConfig } from '../../../app/services/keysigner/config.ts';
 import { readLogRouterConfig } from '../../../app/services/log-router/config.ts';

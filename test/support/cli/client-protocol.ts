@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { findPorts } from '../../../app/box/network/ports.ts';
-import { tryParseJson } from '../../../app/platform/json-depth.ts';
+import { tryParseJson } from '../../../app/platform/text/json-depth.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { type Message, startRecordingForwarder } from '../../../tools/rigs/recording-forwarder.ts';
 

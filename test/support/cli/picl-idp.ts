@@ -2,8 +2,8 @@
 
 import { execFile } from 'node:child_process';
 import { Command } from 'commander';
-import type { Output } from '../../../app/cli/options.ts';
-import { explain } from '../../../app/platform/explain.ts';
+import type { Output } from '../../../app/platform/terminal/output.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 
 const FIXTURE_REGIONS = '--import=./test/fixtures/preload-regions.ts';
 

@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, realpathSync, statfsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Preferences } from '../../../app/platform/firefox-preferences.ts';
+import type { Preferences } from '../../../app/platform/firefox/firefox-preferences.ts';
 import { installEnvironment } from '../../../tools/test-environment.ts';
 import { until } from '../../../tools/waiting.ts';
 import { createPrivateNetwork } from '../private-network.ts';

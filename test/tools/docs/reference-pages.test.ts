@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { flag, integerFrom } from '../../../app/platform/setting-types.ts';
+import { flag, integerFrom } from '../../../app/platform/settings/setting-types.ts';
 import { integerBetween, listOf } from '../../../regions/fields.ts';
 import { fieldComments } from '../../../tools/docs/field-comments.ts';
 import { referencePages } from '../../../tools/docs/reference-pages.ts';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
 import { needsDevices } from '../../../app/loadtest/plan.ts';
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { withRunContext } from '../../../tools/loadtest/context.ts';
 import { injectFaults } from '../../../tools/loadtest/faults.ts';
 import { parseDuration, parseFaults } from '../../../tools/loadtest/options.ts';

@@ -2,7 +2,7 @@
 
 import { mkdir, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isFileError } from '../../../app/platform/file-errors.ts';
+import { isFileError } from '../../../app/platform/files/file-errors.ts';
 import { waitWhile } from '../../waiting.ts';
 import type { Workbench } from '../workbench.ts';
 

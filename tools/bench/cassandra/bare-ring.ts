@@ -5,7 +5,7 @@
 
 import cassandra from 'cassandra-driver';
 import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import type { Values } from '../../../app/storage/cassandra/client.ts';
 import type { CassandraStoreSettings } from '../../../app/storage/cassandra/driver.ts';
 import { serveReplays } from '../store/replay.ts';

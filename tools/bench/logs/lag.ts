@@ -3,7 +3,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createSegmentWriter } from '../../../app/platform/log-segments.ts';
+import { createSegmentWriter } from '../../../app/platform/log/log-segments.ts';
 import { missingForCassandra } from '../../../cli/cassandra/jars.ts';
 import { logIndexTemplate } from '../../../cli/logs/template.ts';
 import { startOpenSearch } from '../../opensearch/server.ts';

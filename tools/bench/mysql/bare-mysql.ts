@@ -1,7 +1,7 @@
 /** A baseline worker for the MySQL benchmarks. It executes statements with plain mysql2 and reports their rate. */
 
 import { createPool, type Pool } from 'mysql2/promise';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import type { MysqlSettings } from '../../../app/storage/mysql/connect.ts';
 import { mysqlLoginSchema, parseMysqlUrl } from '../../../app/storage/mysql/login.ts';
 import { serveReplays } from '../store/replay.ts';

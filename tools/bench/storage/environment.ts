@@ -4,7 +4,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import type { MysqlSettings } from '../../../app/storage/mysql/connect.ts';
 import { fillRecords } from '../../loadtest/fill-records.ts';
 import { type NodeRuntime, readNodeRuntime } from '../../rigs/unit-file.ts';

@@ -1,6 +1,6 @@
 /** Adds long collections to a SQLite file, and users to any server, for benchmarks of large databases. */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { COMMIT_AND_FLUSH, collectionSize, type SampleUsers } from '../../loadtest/fill-records.ts';
 import { COLLECTION_NAMES, generateRecords } from '../../loadtest/sample-records.ts';

@@ -1,7 +1,7 @@
 /** Benchmarks of the Sync storage service on MySQL: against the plain driver, and with ten times the users. */
 
-import { createLogger } from '../../../app/platform/log.ts';
-import { createWorkQueue } from '../../../app/platform/work-queue.ts';
+import { createWorkQueue } from '../../../app/platform/concurrency/work-queue.ts';
+import { createLogger } from '../../../app/platform/log/log.ts';
 import type { Context } from '../../../app/services/syncstorage/mysql/database.ts';
 import { createReader } from '../../../app/services/syncstorage/mysql/reader.ts';
 import { createWriteSlots } from '../../../app/services/syncstorage/mysql/write-slots.ts';

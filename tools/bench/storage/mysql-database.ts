@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sql } from 'kysely';
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import { connectAsOperator, type MysqlSettings } from '../../../app/storage/mysql/connect.ts';
 import type { MysqlLogin } from '../../../app/storage/mysql/login.ts';

@@ -2,9 +2,9 @@
 
 import { randomInt } from 'node:crypto';
 import * as z from 'zod';
-import { readConfig } from '../../../app/platform/config.ts';
-import { readJsonSecret, readSecret } from '../../../app/platform/secrets.ts';
-import { secretReference, text } from '../../../app/platform/setting-types.ts';
+import { readConfig } from '../../../app/platform/settings/config.ts';
+import { readJsonSecret, readSecret } from '../../../app/platform/settings/secrets.ts';
+import { secretReference, text } from '../../../app/platform/settings/setting-types.ts';
 import { mysqlLoginSchema, mysqlUrl } from '../../../app/storage/mysql/login.ts';
 import type { SampleUsers } from '../../loadtest/fill-records.ts';
 import type { Workbench } from '../workbench.ts';

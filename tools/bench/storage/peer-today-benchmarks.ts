@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { sql } from 'kysely';
 import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import { MYSQL_QUOTA_MIB } from '../../../app/services/syncstorage/limits.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import type { SampleUsers } from '../../loadtest/fill-records.ts';

@@ -1,7 +1,7 @@
 /** Benchmarks of Sync tokens for OAuth access tokens, which is how today's Firefox gets them. */
 
 import { createPrivateKey } from 'node:crypto';
-import { readSecret } from '../../../app/platform/secrets.ts';
+import { readSecret } from '../../../app/platform/settings/secrets.ts';
 import type { Benchmark, BenchResult } from '../benchmark.ts';
 import type { PresignedRequest } from '../generator.ts';
 import { missingPeer, readPeerSettings } from '../storage/peer-setup.ts';

@@ -4,7 +4,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { timeoutOptions, withClient } from '../../../app/platform/aws.ts';
+import { timeoutOptions, withClient } from '../../../app/platform/aws/aws.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import type { Group } from './auto-scaling.ts';
 import type { BusyCores, MeasureCpu } from './target.ts';

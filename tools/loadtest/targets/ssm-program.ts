@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { runCommand } from '../../../cli/aws/run-command.ts';
 import { eventually } from '../../waiting.ts';
 import type { Program, RunContext } from './target.ts';

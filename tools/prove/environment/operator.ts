@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type cassandraDriver from 'cassandra-driver';
-import { retry } from '../../../app/platform/waiting.ts';
+import { retry } from '../../../app/platform/concurrency/waiting.ts';
 import { closableClient } from '../../../app/storage/cassandra/closable-client.ts';
 import type { TestCluster } from '../../rigs/cassandra/test-cluster.ts';
 

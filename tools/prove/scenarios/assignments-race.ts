@@ -4,7 +4,7 @@
  * Sync key).
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { createAssignmentCommands } from '../../../app/services/dbwriter/assignments/assign-user.ts';
 import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';

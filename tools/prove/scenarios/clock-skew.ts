@@ -3,7 +3,7 @@
  * with a correct clock changes it again. The second change must win.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { DeviceRecord, SealedAccountRecord, SessionRecord } from '../../../app/storage/records.ts';
 import type { StoreEnvironment } from '../environment/environment.ts';

@@ -4,7 +4,7 @@
  * row.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { runDailyPaxosRepair } from '../../rigs/cassandra/daily-repair.ts';
 import {
   disableHints,

@@ -3,7 +3,7 @@
  * partition.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { OperatorSession } from '../environment/operator.ts';
 import { expectZero, type Finding, type ScenarioContext } from '../scenario.ts';
 import { type Load, storedIdOf } from '../services/load.ts';

@@ -3,7 +3,7 @@
  * the result of one operation in one case.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import { CASES, type CellResult, expectedResult, type FailureCase, OPERATIONS, type OperationName } from '../cases.ts';
 import type { StoreEnvironment } from '../environment/environment.ts';

@@ -3,7 +3,7 @@
  * directions. It uses new sessions as plain writes, and password changes as LWTs (`claims` in the report).
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { StoreEnvironment } from '../environment/environment.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
 import { scaled } from '../scenario.ts';

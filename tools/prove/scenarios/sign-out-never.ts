@@ -5,7 +5,7 @@
  */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { StoreEnvironment } from '../environment/environment.ts';
 import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { observeRequest, type RequestResult, regionClient } from '../services/client.ts';

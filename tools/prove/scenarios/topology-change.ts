@@ -3,7 +3,7 @@
  * writes, stale reads and missing replicas.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { findAccountsInSstables } from '../../rigs/cassandra/management.ts';
 import type { TestNode } from '../../rigs/cassandra/plan.ts';
 import { waitForHintDelivery } from '../environment/environment.ts';

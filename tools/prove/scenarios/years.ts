@@ -7,8 +7,8 @@
  * node then loses its data and is replaced. Certificates and Cassandra passwords are rotated every few years.
  */
 
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { DAY_SECONDS } from '../../../app/platform/durations.ts';
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
 import {
   DELETED_ACCOUNT_SECONDS,

@@ -8,7 +8,7 @@
  */
 
 import { networkTopologyClause } from '../../../app/cassandra/admin/replication.ts';
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { purgeDeletedAccount } from '../../../app/storage/cassandra/deleted-accounts.ts';
 import { DELETED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/lwt.ts';

@@ -3,7 +3,7 @@
  * address.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { Operation } from '../history/history.ts';
 import { createAccount, deleteAccount, readAccount, type SimulatedUser, verifyAccount } from './operations.ts';
 import { createRecorder } from './recorder.ts';

@@ -3,7 +3,7 @@
  * their account, change their password or sign out.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import {
   createAccount,
   deleteAccount,

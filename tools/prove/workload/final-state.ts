@@ -1,6 +1,6 @@
 /** Reads the final state after a fault-injection workload: every account and token that it used, in every region. */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type {
   FinalAccount,
   FinalState,

@@ -3,7 +3,7 @@
  * account concurrently, and each action goes to a random region.
  */
 
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { OneTimeTokenKind, SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { Operation } from '../history/history.ts';
 import {

@@ -1,7 +1,7 @@
 /** Retries the store calls that a fault-injection scenario depends on, because they can time out on a loaded host. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { retry } from '../../../app/platform/waiting.ts';
+import { retry } from '../../../app/platform/concurrency/waiting.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
 const MAX_ATTEMPTS = 120;

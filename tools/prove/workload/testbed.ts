@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Clock } from '../../../app/platform/waiting.ts';
+import type { Clock } from '../../../app/platform/concurrency/waiting.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { Random } from './random.ts';
 

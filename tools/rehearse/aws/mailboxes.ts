@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { createHttpSink, SINK_STYLE } from '../../../app/mail/sink/http.ts';
 import { createMailboxes } from '../../../app/mail/sink/mailboxes.ts';
 import { readMail } from '../../../app/mail/sink/smtp.ts';
-import { createLogger } from '../../../app/platform/log.ts';
+import { createLogger } from '../../../app/platform/log/log.ts';
 import { asArray, asObject, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { INTERNET } from '../types.ts';
 import type { Operations } from './api-proxy.ts';

@@ -6,7 +6,7 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { createInterface } from 'node:readline';
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { type ConsoleRequest, type ConsoleResponse, requestSchema } from './protocol.ts';
 
 export type CommandHandler = (request: ConsoleRequest, report: (line: string) => void) => Promise<unknown>;

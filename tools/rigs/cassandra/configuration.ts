@@ -16,7 +16,7 @@ import { readJoinMode } from '../../../app/cassandra/node/configuration/joining.
 import { nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
 import { JAVA_ARGUMENTS_FILE, renderNode } from '../../../app/cassandra/node/configuration/render.ts';
 import { type VolumeConfig, validateVolume } from '../../../app/cassandra/node/configuration/volume.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import { secretFile } from '../../../cli/keys/file-store.ts';
 import { allRegions, initialToken, seedsOf, type TestClusterDescription, type TestNode } from './plan.ts';
 

@@ -2,7 +2,7 @@
 
 import { type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
-import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../app/platform/settings/secrets.ts';
 import { secretFile } from '../../../cli/keys/file-store.ts';
 import type { TestClusterDescription, TestNode } from './plan.ts';
 

@@ -1,6 +1,6 @@
 /** Changes the schema of a test cluster, using the operator role. */
 
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { openNodeSession } from './node-session.ts';
 import type { TestClusterDescription } from './plan.ts';

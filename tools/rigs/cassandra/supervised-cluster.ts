@@ -12,7 +12,7 @@ import {
 } from '../../../app/cassandra/admin/initialize-cluster.ts';
 import type { Admission } from '../../../app/cassandra/node/configuration/admit.ts';
 import { JOIN_MODES } from '../../../app/cassandra/node/configuration/joining.ts';
-import { systemClock } from '../../../app/platform/waiting.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import { readAllLogins } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';

@@ -4,7 +4,7 @@
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { explain } from '../../../app/platform/explain.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import type { SupervisorStatus } from './run-files.ts';
 import type { SupervisedCluster } from './supervised-cluster.ts';
 

@@ -5,8 +5,8 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { replaceFileSync } from '../../../app/platform/atomic-file.ts';
-import { explain } from '../../../app/platform/explain.ts';
+import { replaceFileSync } from '../../../app/platform/files/atomic-file.ts';
+import { explain } from '../../../app/platform/text/explain.ts';
 import { createFifoLock } from './fifo-lock.ts';
 import { isAlive } from './process-identity.ts';
 import { runFiles, type SupervisorRequest, type SupervisorStatus } from './run-files.ts';

@@ -3,8 +3,8 @@
  * joined and see each other as up.
  */
 
-import { explain } from '../../../platform/explain.ts';
-import { ClusterRefused, waitForCondition } from '../../../platform/wait-for-condition.ts';
+import { ClusterRefused, waitForCondition } from '../../../platform/concurrency/wait-for-condition.ts';
+import { explain } from '../../../platform/text/explain.ts';
 import { groupByStartOrder, KEYSPACES, type PlannedNode } from '../cluster-plan.ts';
 import type { InitDeps, Step } from './step.ts';
 

@@ -1,6 +1,6 @@
 /** What a step of `cluster init` is, and a helper for steps that consist of a check alone. */
 
-import type { Clock } from '../../../platform/waiting.ts';
+import type { Clock } from '../../../platform/concurrency/waiting.ts';
 import type { ClusterHosts } from '../cluster-hosts.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
 import type { CassandraLogins } from '../logins.ts';

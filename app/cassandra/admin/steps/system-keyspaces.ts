@@ -3,7 +3,7 @@
  * partition.
  */
 
-import { ClusterRefused } from '../../../platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../platform/concurrency/wait-for-condition.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { systemReplication } from '../cluster-plan.ts';
 import type { CqlSession } from '../cql-session.ts';

@@ -3,8 +3,8 @@
  * replication of data.
  */
 
+import { ClusterRefused, isConditionMet, waitForCondition } from '../../../platform/concurrency/wait-for-condition.ts';
 import { MINUTE_MS } from '../../../platform/durations.ts';
-import { ClusterRefused, isConditionMet, waitForCondition } from '../../../platform/wait-for-condition.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import { type ClusterPlan, KEYSPACES, type Replication, replicationOf, systemReplication } from '../cluster-plan.ts';

@@ -1,7 +1,7 @@
 /** Exposes each node command as `cassandra-node NAME`, which prints its result as JSON. */
 
 import { Command, InvalidArgumentError } from 'commander';
-import type { Environment } from '../../../platform/config.ts';
+import type { Environment } from '../../../platform/settings/config.ts';
 import { readCassandraNodeConfig } from '../config.ts';
 import { managementUrl } from '../management/client.ts';
 import { NODE_COMMANDS, type NodeCommandName, runNodeCommand } from './table.ts';

@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { Argument, Command } from 'commander';
 import * as z from 'zod';
-import type { Environment } from '../../../platform/config.ts';
+import type { Environment } from '../../../platform/settings/config.ts';
 import { readCassandraNodeConfig } from '../config.ts';
 import { isRestore, JOIN_MODES, type JoinMode, readJoinMode, writeJoinMode } from './joining.ts';
 import { admitRestored, awaitsRestore } from './restored.ts';

@@ -5,7 +5,7 @@
 
 import { Command } from 'commander';
 import { HOUR_MS } from '../../../platform/durations.ts';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { type CassandraNodeConfig, readCassandraNodeConfig } from '../config.ts';
 import { createManagementClient, type ManagementClient, ManagementError, managementUrl } from '../management/client.ts';
 import { removeEmptySegments } from './commit-log.ts';

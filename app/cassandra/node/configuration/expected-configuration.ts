@@ -3,7 +3,7 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { readJsonSecret } from '../../../platform/secrets.ts';
+import { readJsonSecret } from '../../../platform/settings/secrets.ts';
 import type { CassandraNodeConfig } from '../config.ts';
 import { type CassandraNodeDescription, describeNode } from './description.ts';
 import { type FileTexts, fileDifferences } from './differences.ts';

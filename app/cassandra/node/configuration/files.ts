@@ -3,7 +3,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomically } from '../../../platform/atomic-file.ts';
+import { writeFileAtomically } from '../../../platform/files/atomic-file.ts';
 
 const MODE = 0o640;
 

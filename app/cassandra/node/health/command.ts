@@ -1,7 +1,7 @@
 /** `cassandra-node health`: a long-running service that serves health checks, logs metrics and tracks repairs. */
 
 import { Command } from 'commander';
-import { runService } from '../../../platform/lifecycle.ts';
+import { runService } from '../../../platform/process/lifecycle.ts';
 import { readCassandraNodeConfig } from '../config.ts';
 import { markJoined } from '../configuration/joining.ts';
 import { recordLastSeenTime } from '../configuration/volume.ts';

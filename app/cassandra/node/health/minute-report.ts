@@ -1,6 +1,6 @@
 /** Logs a node's metrics every minute, and updates the last-seen time on its volume. */
 
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { eachMinute } from './each-minute.ts';
 import type { Observer } from './observer.ts';
 import { createDeltaTracker } from './peer-metrics.ts';

@@ -1,7 +1,7 @@
 /** Computes a node's health and metrics, each with a timeout and at most once per second. */
 
 import { join } from 'node:path';
-import { cachedCall, singleFlight } from '../../../platform/bounded-calls.ts';
+import { cachedCall, singleFlight } from '../../../platform/concurrency/bounded-calls.ts';
 import type { CassandraNodeConfig } from '../config.ts';
 import { configurationDrift } from '../configuration/expected-configuration.ts';
 import { readNodeRoute } from '../identity/node-route.ts';

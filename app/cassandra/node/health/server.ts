@@ -1,8 +1,8 @@
 /** A Cassandra node's HTTP endpoints: `/health` for the load balancer and operators, and `/figures` for metrics. */
 
 import type { FastifyInstance } from 'fastify';
-import { createHttpServer } from '../../../platform/http-server.ts';
-import type { Log } from '../../../platform/log.ts';
+import { createHttpServer } from '../../../platform/http/http-server.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { Observer } from './observer.ts';
 
 /** Requests have no body. */

@@ -6,9 +6,9 @@
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { AttachError } from '../../../host/boot/attach-error.ts';
 import { readInstanceIdentity, readSubnetOf } from '../../../host/boot/metadata.ts';
-import type { Environment } from '../../../platform/config.ts';
-import type { Log } from '../../../platform/log.ts';
-import { poll, systemClock } from '../../../platform/waiting.ts';
+import { poll, systemClock } from '../../../platform/concurrency/waiting.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import type { Environment } from '../../../platform/settings/config.ts';
 import type { CassandraNodeConfig } from '../config.ts';
 import { attachInterface } from './interface.ts';
 import { excludeFromNetworkd, writeNodeRoute } from './node-route.ts';

@@ -8,7 +8,7 @@ import {
 import { AttachError } from '../../../host/boot/attach-error.ts';
 import type { Attachable, AttachableKind } from '../../../host/boot/attachable.ts';
 import { type AttachTarget, attachWhenFree, callEc2, type Ec2Deps, tagFilter } from '../../../host/boot/ec2.ts';
-import type { PollOptions } from '../../../platform/waiting.ts';
+import type { PollOptions } from '../../../platform/concurrency/waiting.ts';
 
 const INTERFACE: AttachableKind = {
   name: 'network interface',

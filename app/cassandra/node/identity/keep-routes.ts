@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { AttachError } from '../../../host/boot/attach-error.ts';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { type NodeRoute, ROUTE_FILE, readNodeRoute } from './node-route.ts';
 import { ensureRouted, findLink, findRoutingProblem } from './routing.ts';
 

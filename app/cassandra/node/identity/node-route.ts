@@ -6,7 +6,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import * as z from 'zod';
-import { writeFileAtomically } from '../../../platform/atomic-file.ts';
+import { writeFileAtomically } from '../../../platform/files/atomic-file.ts';
 
 /** The routing settings, in the runtime directory of the systemd unit that runs `cassandra-node identity`. */
 export const ROUTE_FILE = '/run/picl-idp-ring-identity/route.json';

@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { AttachError } from '../../../host/boot/attach-error.ts';
 import { command } from '../../../host/boot/command.ts';
-import { type PollOptions, poll } from '../../../platform/waiting.ts';
+import { type PollOptions, poll } from '../../../platform/concurrency/waiting.ts';
 import type { NodeRoute } from './node-route.ts';
 
 /** A dedicated routing table. Its rules take priority over the main table's rule at 32,766. */

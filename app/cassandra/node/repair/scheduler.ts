@@ -4,7 +4,7 @@
  */
 
 import { DAY_MS } from '../../../platform/durations.ts';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { type ManagementClient, ManagementError } from '../management/client.ts';
 import {
   autoRepairMetricRequests,

@@ -5,7 +5,7 @@
 
 import { LRUCache } from 'lru-cache';
 import type { UserClaims } from '../../../domain/assignments/decide-user.ts';
-import { createRateLimit } from '../../../platform/rate-limit.ts';
+import { createRateLimit } from '../../../platform/concurrency/rate-limit.ts';
 import type { Assignment } from '../../../storage/assignment-ports.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 

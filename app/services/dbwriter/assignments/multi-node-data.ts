@@ -4,7 +4,7 @@
  */
 
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
-import { withTimeout } from '../../../platform/bounded-calls.ts';
+import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
 import type { AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
 import { type StorageClient, sumUsage } from '../../syncstorage/client.ts';
 import { wrongNodeError } from './cleanup.ts';

@@ -12,8 +12,8 @@
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
 import { ownerOf } from '../../../domain/assignments/token-payload.ts';
-import { withTimeout } from '../../../platform/bounded-calls.ts';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
 import type { Assignment, AssignmentStore, LeftData } from '../../../storage/assignment-ports.ts';
 import type { StorageClient, StorageUser } from '../../syncstorage/client.ts';
 import type { AccountLookup } from './accounts.ts';

@@ -4,9 +4,9 @@
  */
 
 import { REVOCATION_RETENTION_MS } from '../../../domain/assignments/token-payload.ts';
-import { withTimeout } from '../../../platform/bounded-calls.ts';
-import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
-import type { Log } from '../../../platform/log.ts';
+import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
+import { forEachConcurrent } from '../../../platform/concurrency/for-each-concurrent.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import { type EventRelayOptions, startEventRelay } from '../events/relay.ts';
 import type { SyncData } from './sync-data.ts';

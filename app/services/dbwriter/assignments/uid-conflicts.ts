@@ -4,7 +4,7 @@
  */
 
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
 import type { StorageClient } from '../../syncstorage/client.ts';
 import { startPeriodicTask } from '../periodic-task.ts';

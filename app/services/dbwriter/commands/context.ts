@@ -5,7 +5,7 @@
 
 import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
 import type { Mail, NoticeKind, Pairings } from '../../../mail/mail.ts';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountStore } from '../../../storage/ports.ts';

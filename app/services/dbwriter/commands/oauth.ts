@@ -10,7 +10,7 @@ import {
 } from '../../../domain/oauth/authorization-code.ts';
 import { lineageFrom } from '../../../domain/oauth/holders.ts';
 import { isGranted, parseScopes, SESSION_SCOPE } from '../../../domain/oauth/scopes.ts';
-import { createExpiryCheck, type ExpiryCheck } from '../../../platform/validity-period.ts';
+import { createExpiryCheck, type ExpiryCheck } from '../../../platform/time/validity-period.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
 import { type LiveToken, liveCredential, liveOneTimeToken, unlessExpired } from '../../../storage/live-tokens.ts';

@@ -15,7 +15,7 @@ import {
 import { refreshTokenInHeader } from '../../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac } from '../../../platform/hawk/mac.ts';
-import { pathPrefixOf } from '../../../platform/path-prefix.ts';
+import { pathPrefixOf } from '../../../platform/http/path-prefix.ts';
 import type { CommandName } from '../../../storage/commands/table.ts';
 import type { HawkProof } from '../../../storage/commands/values.ts';
 import {

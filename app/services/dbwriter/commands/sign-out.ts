@@ -9,7 +9,7 @@
 
 import { type Security, skippedSecondFactor } from '../../../domain/accounts/security.ts';
 import { groupAttachedClients, holderChain, holderOf } from '../../../domain/oauth/holders.ts';
-import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../platform/concurrency/for-each-concurrent.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey } from '../../../storage/ports.ts';

@@ -3,7 +3,7 @@
  * dbwriter at a time.
  */
 
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { StoredAccountEvent } from '../../../storage/records.ts';
 import { type FeedConsumer, startFeedConsumer } from '../feed-consumer.ts';

@@ -4,8 +4,8 @@
  */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
-import { clientNetwork } from '../../../platform/addresses.ts';
-import { createSiteResolver } from '../../../platform/client-sites.ts';
+import { clientNetwork } from '../../../platform/http/addresses.ts';
+import { createSiteResolver } from '../../../platform/http/client-sites.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { AccountStore } from '../../../storage/ports.ts';

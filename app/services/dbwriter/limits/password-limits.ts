@@ -6,7 +6,7 @@
  */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
-import type { SiteResolver } from '../../../platform/client-sites.ts';
+import type { SiteResolver } from '../../../platform/http/client-sites.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
 import { createSerialRunner } from '../serial-runner.ts';

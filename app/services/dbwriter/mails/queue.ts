@@ -14,9 +14,9 @@ import {
 } from '../../../domain/accounts/sealing.ts';
 import type { Mail } from '../../../mail/mail.ts';
 import { type Mailer, MailFailed } from '../../../mail/mailer.ts';
-import type { Log } from '../../../platform/log.ts';
-import { metricsOf } from '../../../platform/metrics.ts';
-import { currentRequestId, withRequestId } from '../../../platform/request-id.ts';
+import { currentRequestId, withRequestId } from '../../../platform/http/request-id.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import { metricsOf } from '../../../platform/metrics/metrics.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import { PAIRING_MAIL_KIND, type QueuedMail } from '../../../storage/mail-ports.ts';
 import type { AccountStore } from '../../../storage/ports.ts';

@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { MAIL_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
 import { MINUTE_MS } from '../../../platform/durations.ts';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import { startPeriodicTask } from '../periodic-task.ts';

@@ -4,7 +4,7 @@ import { type MailTransport, NO_TRANSPORT } from '../../../mail/mailer.ts';
 import { smtpLogin } from '../../../mail/smtp-login.ts';
 import { openSesTransport } from '../../../mail/transport-ses.ts';
 import { openSmtpTransport } from '../../../mail/transport-smtp.ts';
-import { readJsonSecret } from '../../../platform/secrets.ts';
+import { readJsonSecret } from '../../../platform/settings/secrets.ts';
 import type { DbwriterConfig } from '../config.ts';
 
 export async function openTransport(config: DbwriterConfig): Promise<MailTransport> {

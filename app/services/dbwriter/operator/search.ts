@@ -2,7 +2,7 @@
 
 import { domainToUnicode } from 'node:url';
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
-import { foldCase } from '../../../platform/fold-case.ts';
+import { foldCase } from '../../../platform/text/fold-case.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 
 const PUNYCODE_PREFIX = 'xn--';

@@ -1,7 +1,7 @@
 /** Describes accounts for operators, without any of their secrets. */
 
 import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
-import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../platform/concurrency/for-each-concurrent.ts';
 import type { AccountSummary } from '../../../storage/commands/operator-commands.ts';
 import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';

@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { HOUR_MS } from '../../../platform/durations.ts';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
 import { toLogDocument } from '../documents.ts';
 import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
 import { createObjectWriter, type ObjectWriter } from './object-file.ts';

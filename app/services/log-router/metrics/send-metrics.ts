@@ -1,7 +1,7 @@
 /** The log router's queue consumer that publishes alarm metrics to CloudWatch once a minute. */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
 import { toLogDocument } from '../documents.ts';
 import type { QueueReader } from '../queue/reader.ts';
 import { createMetricAggregator, mayHaveMetrics } from './log-metrics.ts';

@@ -4,7 +4,7 @@
  */
 
 import { mkdir, rm } from 'node:fs/promises';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { createNotifier } from '../notifier.ts';
 import { findFiles } from './files.ts';
 import { furthestPosition, positionFile } from './position-file.ts';

@@ -1,7 +1,7 @@
 /** Reads the disk queue from a saved position, independently of other readers. */
 
 import { type FileHandle, open } from 'node:fs/promises';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
 import type { Notifier } from '../notifier.ts';
 import { type QueueFile, readRecords } from './files.ts';
 import type { PositionFile } from './position-file.ts';

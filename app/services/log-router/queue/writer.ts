@@ -1,7 +1,7 @@
 /** Appends frames to the disk queue, batching concurrent appends into one write. */
 
 import { type FileHandle, open } from 'node:fs/promises';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { Notifier } from '../notifier.ts';
 import { fileAt, type QueueFile } from './files.ts';
 import { type ArrivedFrame, encodeFrames, type NewFrame } from './record.ts';

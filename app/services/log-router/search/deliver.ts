@@ -9,8 +9,8 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
-import { createRestartBackoff } from '../../../platform/restart-backoff.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
+import { createRestartBackoff } from '../../../platform/process/restart-backoff.ts';
 import type { BulkItemResult, LineToStore, SearchClient } from './client.ts';
 import type { DeadLetterFile, LineResult } from './refused-lines.ts';
 

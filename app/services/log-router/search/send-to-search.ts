@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { DAY_MS } from '../../../platform/durations.ts';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
 import { toLogDocument } from '../documents.ts';
 import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
 import type { LineToStore, SearchClient } from './client.ts';

@@ -1,6 +1,6 @@
 /** Reads the unencrypted `meta/global` record, which lists the engines (data types) that a user syncs. */
 
-import { tryParseJson } from '../../../platform/json-depth.ts';
+import { tryParseJson } from '../../../platform/text/json-depth.ts';
 
 /** Firefox's record has well under 1,000 characters. Parsing megabytes would stall other users. */
 const PAYLOAD_CHARACTERS_MAX = 16_384;

@@ -3,9 +3,9 @@
  * again for up to an hour.
  */
 
-import type { Log } from '../../../platform/log.ts';
-import { limitedLog } from '../../../platform/log-limit.ts';
-import { type Clock, poll, systemClock } from '../../../platform/waiting.ts';
+import { type Clock, poll, systemClock } from '../../../platform/concurrency/waiting.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import { limitedLog } from '../../../platform/log/log-limit.ts';
 import { LeaseHeld } from '../errors.ts';
 import { INTERNAL_LIMITS } from '../limits.ts';
 import { IDLE_MS_MAX } from './decide.ts';

@@ -1,8 +1,8 @@
 /** What the MySQL store's operations share: their context, statements, and the size of a statement. */
 
 import { CompiledQuery } from 'kysely';
-import type { Log } from '../../../platform/log.ts';
-import type { WorkQueue } from '../../../platform/work-queue.ts';
+import type { WorkQueue } from '../../../platform/concurrency/work-queue.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { PreparedQuery } from '../../../storage/mysql/driver.ts';
 import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../storage/sql/schema.ts';

@@ -8,7 +8,7 @@
  * `ROW_LOCK_WAIT_SECONDS`.
  */
 
-import { limitedLog } from '../../../platform/log-limit.ts';
+import { limitedLog } from '../../../platform/log/log-limit.ts';
 import { ERRNO, MysqlError } from '../../../storage/mysql/errors.ts';
 import { batched } from '../../../storage/sql/batching.ts';
 import type { Database } from '../../../storage/sql/schema.ts';

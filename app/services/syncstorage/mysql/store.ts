@@ -1,7 +1,7 @@
 /** The record store on MySQL, which any number of instances can share. */
 
-import type { Log } from '../../../platform/log.ts';
-import { createWorkQueue } from '../../../platform/work-queue.ts';
+import { createWorkQueue } from '../../../platform/concurrency/work-queue.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { createLazyStore, openAtStart } from '../../../storage/lazy-store.ts';
 import { type MysqlSettings, openServicePool } from '../../../storage/mysql/connect.ts';
 import { hasErrno } from '../../../storage/mysql/errors.ts';

@@ -1,7 +1,7 @@
 /** Limits the connections that writes occupy, so that users who wait for locks cannot use up the pool. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { createWorkQueue, QueueFull } from '../../../platform/work-queue.ts';
+import { createWorkQueue, QueueFull } from '../../../platform/concurrency/work-queue.ts';
 import type { MysqlSettings } from '../../../storage/mysql/connect.ts';
 import { ERRNO, hasErrno, isLockConflict } from '../../../storage/mysql/errors.ts';
 

@@ -1,6 +1,6 @@
 /** Parses and validates the records in upload bodies. */
 
-import { endOfJsonString } from '../../../platform/json-depth.ts';
+import { endOfJsonString } from '../../../platform/text/json-depth.ts';
 import { badRequest, StorageRefused } from '../errors.ts';
 import { INTERNAL_LIMITS, LIMITS } from '../limits.ts';
 import type { RecordChange } from '../ports.ts';

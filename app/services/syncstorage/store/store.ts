@@ -5,8 +5,8 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
-import type { Log } from '../../../platform/log.ts';
-import { readUptime, type Uptime } from '../../../platform/steady-clock.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import { readUptime, type Uptime } from '../../../platform/time/steady-clock.ts';
 import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite-open-files.ts';
 import { watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
 import type { Caller, RecordStore, Task } from '../ports.ts';

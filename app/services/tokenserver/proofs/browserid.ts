@@ -9,7 +9,7 @@ import {
   validateAndExtractUser,
 } from '../../../domain/browserid/assertion.ts';
 import { LOADTEST_HOST } from '../../../domain/browserid/assertion-maker.ts';
-import type { Count } from '../../../platform/metrics.ts';
+import type { Count } from '../../../platform/metrics/metrics.ts';
 import type { AssertionVerifier } from '../signature-verifier.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';
 import { type Issuers, IssuerUnavailable } from './issuers.ts';

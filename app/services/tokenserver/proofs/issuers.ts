@@ -7,7 +7,7 @@ import { LRUCache } from 'lru-cache';
 import { type Dispatcher, request } from 'undici';
 import * as z from 'zod';
 import { serializedKeySchema } from '../../../domain/browserid/verification-key.ts';
-import { parseBoundedJson } from '../../../platform/json-depth.ts';
+import { parseBoundedJson } from '../../../platform/text/json-depth.ts';
 
 /** An issuer's keys are temporarily unavailable. */
 export class IssuerUnavailable extends Error {

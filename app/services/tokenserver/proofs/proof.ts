@@ -1,7 +1,7 @@
 /** The identity established by a verified credential, and parsers for its claims and related headers. */
 
 import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments/decide-user.ts';
-import type { ValidityPeriod } from '../../../platform/validity-period.ts';
+import type { ValidityPeriod } from '../../../platform/time/validity-period.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';
 
 export interface VerifiedIdentity extends UserClaims {

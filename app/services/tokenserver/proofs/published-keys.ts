@@ -5,14 +5,14 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
 import { LRUCache } from 'lru-cache';
 import { type Dispatcher, getGlobalDispatcher, request } from 'undici';
-import { withTimeout } from '../../../platform/bounded-calls.ts';
+import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
+import { createRateLimit } from '../../../platform/concurrency/rate-limit.ts';
+import { retry } from '../../../platform/concurrency/waiting.ts';
 import { MINUTE_MS } from '../../../platform/durations.ts';
-import { parseBoundedJson } from '../../../platform/json-depth.ts';
-import type { Log } from '../../../platform/log.ts';
-import { limitedLog } from '../../../platform/log-limit.ts';
-import { createRateLimit } from '../../../platform/rate-limit.ts';
-import { writeSecretFile } from '../../../platform/secret-file.ts';
-import { retry } from '../../../platform/waiting.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import { limitedLog } from '../../../platform/log/log-limit.ts';
+import { writeSecretFile } from '../../../platform/settings/secret-file.ts';
+import { parseBoundedJson } from '../../../platform/text/json-depth.ts';
 
 const FETCH_TIMEOUT_MS = 5000;
 /** Bounds how long a withdrawn key is accepted, unless the server is unreachable. */

@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { type Dispatcher, request } from 'undici';
 import * as z from 'zod';
-import { parseBoundedJson } from '../../../platform/json-depth.ts';
-import { createRateLimit } from '../../../platform/rate-limit.ts';
-import type { ValidityPeriod } from '../../../platform/validity-period.ts';
+import { createRateLimit } from '../../../platform/concurrency/rate-limit.ts';
+import { parseBoundedJson } from '../../../platform/text/json-depth.ts';
+import type { ValidityPeriod } from '../../../platform/time/validity-period.ts';
 import { TokenRefused } from '../token-errors.ts';
 
 const VERIFY_TIMEOUT_MS = 5000;

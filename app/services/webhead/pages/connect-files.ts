@@ -1,13 +1,13 @@
 /** The part of the connect page that offers Firefox's preferences as files, and says where each one goes. */
 
 import { basename } from 'node:path/posix';
-import { escapeHtml } from '../../../platform/escape-html.ts';
 import {
   autoConfigFiles,
   type PreferenceFile,
   type Preferences,
   userJsFile,
-} from '../../../platform/firefox-preferences.ts';
+} from '../../../platform/firefox/firefox-preferences.ts';
+import { escapeHtml } from '../../../platform/text/escape-html.ts';
 import type { PageLanguage } from './texts.ts';
 
 /** The usual folders, by operating system or package format. */

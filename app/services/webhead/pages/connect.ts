@@ -1,9 +1,9 @@
 /** The page that explains how to connect a device to this server. It needs no sign-in, and shows no credential. */
 
 import { encodeQR } from 'qr';
-import { isLoopbackUrl } from '../../../platform/addresses.ts';
-import { escapeHtml } from '../../../platform/escape-html.ts';
-import { accountPreferences, type Preferences } from '../../../platform/firefox-preferences.ts';
+import { accountPreferences, type Preferences } from '../../../platform/firefox/firefox-preferences.ts';
+import { isLoopbackUrl } from '../../../platform/http/addresses.ts';
+import { escapeHtml } from '../../../platform/text/escape-html.ts';
 import { code, preferenceFilesHtml } from './connect-files.ts';
 import type { PageLanguage } from './texts.ts';
 

@@ -3,7 +3,7 @@
  * submission.
  */
 
-import { escapeHtml } from '../../../platform/escape-html.ts';
+import { escapeHtml } from '../../../platform/text/escape-html.ts';
 import { connectInstructions, withPairing } from './connect.ts';
 import {
   codeField,

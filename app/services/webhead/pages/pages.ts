@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
-import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../../platform/path-prefix.ts';
+import { pathPrefixOf, rootAndPrefix, rootPaths } from '../../../platform/http/path-prefix.ts';
 import { readReleaseVersion, versionText } from '../../../platform/version.ts';
 import { type PageName, pageHtml } from './html.ts';
 import { PASSWORD_HISTORY_PAGE_PATH } from './password-history-html.ts';

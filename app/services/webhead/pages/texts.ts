@@ -1,7 +1,7 @@
 /** Localized text for the server-rendered pages. Messages shown by the browser script are in `browser/messages.ts`. */
 
 import Negotiator from 'negotiator';
-import { PASSWORD_ADVICE } from '../../../platform/password-advice.ts';
+import { PASSWORD_ADVICE } from '../../../platform/firefox/password-advice.ts';
 
 export type PageLanguage = 'en' | 'pt-BR';
 

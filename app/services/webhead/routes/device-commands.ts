@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { DEVICE_COMMAND_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
-import { userKeyed } from '../../../platform/user-keyed.ts';
+import { userKeyed } from '../../../platform/settings/user-keyed.ts';
 import { DEVICE_COMMANDS_MAX } from '../../../storage/account-limits.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../storage/commands/session-commands.ts';
 import { liveDevices } from '../device-notices.ts';

@@ -14,7 +14,7 @@ import { decideAccessScope, decideRefreshScope, decideScope } from '../../../dom
 import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import { requestedScope } from '../../../domain/oauth/clients.ts';
 import { parseScopes, SYNC_SCOPE, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
-import type { ValidityPeriod } from '../../../platform/validity-period.ts';
+import type { ValidityPeriod } from '../../../platform/time/validity-period.ts';
 import type { HawkProof, RequestContext } from '../../../storage/commands/values.ts';
 import { type LiveToken, liveOneTimeToken, liveRefreshToken } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';

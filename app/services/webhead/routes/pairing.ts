@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { PAIRING_REASON, SESSION_LIFETIME_MS, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { holderChain } from '../../../domain/oauth/holders.ts';
-import { isSameNetwork } from '../../../platform/addresses.ts';
+import { isSameNetwork } from '../../../platform/http/addresses.ts';
 import { liveSession } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';

@@ -1,8 +1,8 @@
 /** Hashes passwords on this process's libuv thread pool, through a queue that is fair to all clients. */
 
-import type { Log } from '../../../platform/log.ts';
-import { metricsOf } from '../../../platform/metrics.ts';
-import { ClientQueueFull, createWorkQueue, QueueFull } from '../../../platform/work-queue.ts';
+import { ClientQueueFull, createWorkQueue, QueueFull } from '../../../platform/concurrency/work-queue.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import { metricsOf } from '../../../platform/metrics/metrics.ts';
 import { hashInProcess, type Stretcher, StretcherBusy, TooManyHashes } from './client.ts';
 
 /** The fraction of the queue that one site (an IPv4 address or IPv6 /48) may fill. */

@@ -5,9 +5,9 @@ import { readFileSync, rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startChild } from '../../../platform/child.ts';
-import type { Log } from '../../../platform/log.ts';
-import { nodeProgram } from '../../../platform/node-program.ts';
+import type { Log } from '../../../platform/log/log.ts';
+import { startChild } from '../../../platform/process/child.ts';
+import { nodeProgram } from '../../../platform/process/node-program.ts';
 
 export interface StretcherProcess {
   readonly socketPath: string;

@@ -5,7 +5,7 @@
 
 import type { Socket } from 'node:net';
 import * as z from 'zod';
-import { tryParseJson } from '../../../platform/json-depth.ts';
+import { tryParseJson } from '../../../platform/text/json-depth.ts';
 
 /** The longest line is a request: three values of 64 characters and their names. */
 const LINE_CHARACTERS_MAX = 1024;

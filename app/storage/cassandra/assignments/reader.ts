@@ -4,7 +4,7 @@
  */
 
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../../domain/assignments/services.ts';
-import { withTimeout } from '../../../platform/bounded-calls.ts';
+import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
 import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
 import type { CassandraClient, NamedValues, Row } from '../client.ts';
 import { resolveAssignment, storedAssignment } from './assignment-row.ts';

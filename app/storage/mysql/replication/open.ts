@@ -1,6 +1,6 @@
 /** Connects a webhead or token server to its dbwriters, with routing and waiting if it reads from a MySQL replica. */
 
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { createServiceCaller } from '../../../platform/service-call/caller.ts';
 import { createLazyStore } from '../../lazy-store.ts';
 import type { StoreSettings } from '../../settings.ts';

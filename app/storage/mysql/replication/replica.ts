@@ -1,7 +1,7 @@
 /** Tracks how far this region's replica has followed the writer, and waits for it. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../../../platform/log.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import type { Position } from './position.ts';
 
 /** All waiting requests of a process share one poll. */

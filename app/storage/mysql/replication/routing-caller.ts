@@ -1,8 +1,8 @@
 /** Sends commands to the dbwriters of the region that has the MySQL writer, and waits until the replica has them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
-import { metricsOf } from '../../../platform/metrics.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
+import { metricsOf } from '../../../platform/metrics/metrics.ts';
 import type { ServiceCaller } from '../../../platform/service-call/caller.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import {

@@ -1,9 +1,9 @@
 /** The settings for a MySQL store with replicas. `role` is the service's prefix in setting names. */
 
 import * as z from 'zod';
-import type { ReportIssue } from '../../../platform/config.ts';
-import { withRolePrefix } from '../../../platform/service-settings.ts';
-import { flag, hostname, httpUrl, integerFrom } from '../../../platform/setting-types.ts';
+import type { ReportIssue } from '../../../platform/settings/config.ts';
+import { withRolePrefix } from '../../../platform/settings/service-settings.ts';
+import { flag, hostname, httpUrl, integerFrom } from '../../../platform/settings/setting-types.ts';
 import { mysqlUrl } from '../login.ts';
 
 /** Aurora's limit for the instances of a cluster. */

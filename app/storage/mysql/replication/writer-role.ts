@@ -3,8 +3,8 @@
  * and the table `replication` names its region. A promoted server thus stays closed until `picl-idp region` opens it.
  */
 
-import { createLogThrottle, type Log } from '../../../platform/log.ts';
-import { outsideRequests } from '../../../platform/request-id.ts';
+import { outsideRequests } from '../../../platform/http/request-id.ts';
+import { createLogThrottle, type Log } from '../../../platform/log/log.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import type { SqlConnection } from '../../sql/dialect/dialect.ts';
 import { connectMysql, type MysqlSettings } from '../connect.ts';

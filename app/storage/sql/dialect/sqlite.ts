@@ -14,8 +14,8 @@ import {
   sql,
 } from 'kysely';
 import { LRUCache } from 'lru-cache';
-import { chownFromRoot, ownerOfFolder } from '../../../platform/file-owner.ts';
-import type { Log } from '../../../platform/log.ts';
+import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
+import type { Log } from '../../../platform/log/log.ts';
 import { explainWriteError, isBusyError, isCorruptionError } from '../../sqlite-errors.ts';
 import { type OpenFiles, watchOpenFiles } from '../../sqlite-open-files.ts';
 import { watchWriteLock } from '../../sqlite-write-lock.ts';

@@ -1,7 +1,7 @@
 /** Adds planned nodes to a Cassandra cluster that has data. Each node receives its data before it serves reads. */
 
 import { groupByStartOrder, type PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { joinNode } from '../join-node.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairNode } from '../repair/steps.ts';

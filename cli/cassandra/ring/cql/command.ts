@@ -2,7 +2,8 @@
 
 import { createInterface, type Interface } from 'node:readline';
 import { connectAsOperator } from '../../../../app/cassandra/admin/cql-session.ts';
-import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
+import type { Endpoint } from '../../../../app/cli/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/platform/terminal/output.ts';
 import { openTarget } from '../../cluster/open-target.ts';
 import { connectToAny } from '../session.ts';
 import { type CqlRunner, createRunner } from './run.ts';

@@ -2,8 +2,8 @@
 
 import type cassandra from 'cassandra-driver';
 import { sanitizeForTerminal } from '../../../../app/cli/log-search/line.ts';
-import type { Output } from '../../../../app/cli/options.ts';
-import { tableLines } from '../../../../app/cli/table-lines.ts';
+import type { Output } from '../../../../app/platform/terminal/output.ts';
+import { tableLines } from '../../../../app/platform/terminal/table-lines.ts';
 import { STATEMENT_TIMEOUT_MS } from '../../../../app/storage/cassandra/migrate.ts';
 
 export interface CqlRunner {

@@ -3,7 +3,7 @@
  */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { findNode } from '../find-node.ts';
 import {
   type ClusterContext,

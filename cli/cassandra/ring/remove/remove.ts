@@ -12,7 +12,7 @@ import {
 } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { networkTopologyClause, readReplication } from '../../../../app/cassandra/admin/replication.ts';
 import { SYSTEM_KEYSPACES } from '../../../../app/cassandra/admin/steps/system-keyspaces.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { activeFence, SELECT_FENCES } from '../../../../app/storage/cassandra/fences.ts';
 import { awaitAgreement } from '../../../../app/storage/cassandra/schema-agreement.ts';
 import type { OperationContext } from '../operation.ts';

@@ -1,7 +1,8 @@
 /** `picl-idp ring repair`: runs a full Cassandra repair and prints its progress. */
 
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import type { Endpoint, Output } from '../../../../app/cli/options.ts';
+import type { Endpoint } from '../../../../app/cli/options.ts';
+import type { Output } from '../../../../app/platform/terminal/output.ts';
 import { requireSameMajorVersion } from '../../cluster/major-version.ts';
 import { findNode } from '../find-node.ts';
 import { runOperation } from '../operation.ts';

@@ -4,8 +4,8 @@ import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts
 import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import type { NodeParameters } from '../../../../app/cassandra/node/commands/table.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
-import type { Clock } from '../../../../app/platform/waiting.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
+import type { Clock } from '../../../../app/platform/concurrency/waiting.ts';
 import { surveyNodes } from '../survey.ts';
 import { droppedHintsFor } from './missed-writes.ts';
 import { type RepairQuery, repairedSince } from './repaired-since.ts';

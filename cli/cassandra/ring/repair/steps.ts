@@ -2,7 +2,7 @@
 
 import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
+import { waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { STEPS, type StepName } from '../step-names.ts';
 import { runStep, type StepContext } from '../steps.ts';
 import { type RepairProgress, repairCluster } from './repair.ts';

@@ -8,8 +8,8 @@
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import type { Admission } from '../../../../app/cassandra/node/configuration/admit.ts';
-import { explain } from '../../../../app/platform/explain.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import { joinNode } from '../join-node.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';

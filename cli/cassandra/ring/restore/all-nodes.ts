@@ -8,7 +8,7 @@
 
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { MAX_DOWNTIME_DAYS } from '../../../../app/cassandra/node/configuration/volume.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { joinNode } from '../join-node.ts';
 import { STEPS } from '../step-names.ts';
 import { awaitStep, type StepContext } from '../steps.ts';

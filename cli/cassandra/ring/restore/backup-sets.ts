@@ -4,7 +4,7 @@
  */
 
 import { type ClusterPlan, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from '../../cluster/target.ts';
 
 export interface BackupSet {

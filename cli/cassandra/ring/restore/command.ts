@@ -4,10 +4,10 @@
  */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import type { Output } from '../../../../app/cli/options.ts';
-import { tableLines } from '../../../../app/cli/table-lines.ts';
-import { explain } from '../../../../app/platform/explain.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
+import type { Output } from '../../../../app/platform/terminal/output.ts';
+import { tableLines } from '../../../../app/platform/terminal/table-lines.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import { ClosedForMove } from '../../../../app/storage/cassandra/schema-version.ts';
 import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../../../app/storage/move-marker.ts';
 import { openTarget } from '../../cluster/open-target.ts';

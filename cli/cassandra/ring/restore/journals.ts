@@ -6,7 +6,7 @@
 
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
-import { explain } from '../../../../app/platform/explain.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { textOf } from '../../../../app/storage/cassandra/columns.ts';
 import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/events.ts';

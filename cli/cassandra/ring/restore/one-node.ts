@@ -9,8 +9,8 @@
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { MAX_DOWNTIME_DAYS } from '../../../../app/cassandra/node/configuration/volume.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
 import type { Backup } from '../../cluster/target.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';

@@ -8,8 +8,8 @@ import { type CqlSession, openCqlSession } from '../../../../app/cassandra/admin
 import { initializeCluster } from '../../../../app/cassandra/admin/initialize-cluster.ts';
 import type { CassandraRole } from '../../../../app/cassandra/admin/logins.ts';
 import { revokePermissions, unplannedRoleFix } from '../../../../app/cassandra/admin/steps/roles.ts';
-import { explain } from '../../../../app/platform/explain.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import { enableSecurity } from '../../../../app/storage/cassandra/security-gate.ts';
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../../app/storage/journal/journal.ts';

@@ -7,8 +7,8 @@
 import { type ClusterHosts, CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { NodeResult } from '../../../../app/cassandra/node/commands/table.ts';
-import { explain } from '../../../../app/platform/explain.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import type { Backup } from '../../cluster/target.ts';
 import { STEPS } from '../step-names.ts';
 import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from '../steps.ts';

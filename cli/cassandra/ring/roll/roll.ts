@@ -5,8 +5,8 @@
 
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
-import { type Clock, poll } from '../../../../app/platform/waiting.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
+import { type Clock, poll } from '../../../../app/platform/concurrency/waiting.ts';
 import type { ClusterLock } from '../lock.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
 import { INSTANCE_TIMEOUT_MS } from '../steps.ts';

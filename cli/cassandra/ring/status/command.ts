@@ -1,8 +1,8 @@
 /** `picl-idp ring status`: reports on every Cassandra node, including nodes that are down. */
 
-import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
-import { explain } from '../../../../app/platform/explain.ts';
-import { systemClock } from '../../../../app/platform/waiting.ts';
+import { systemClock } from '../../../../app/platform/concurrency/waiting.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/platform/terminal/output.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import { openTarget } from '../../cluster/open-target.ts';
 import type { Backup, Backups, ClusterTarget } from '../../cluster/target.ts';
 import { findStaleJournals } from '../restore/journals.ts';

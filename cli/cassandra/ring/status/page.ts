@@ -1,8 +1,8 @@
 /** Formats the output of `picl-idp ring status`: a table of nodes, followed by their problems. */
 
 import type { ClusterPlan } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { tableLines } from '../../../../app/cli/table-lines.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
+import { tableLines } from '../../../../app/platform/terminal/table-lines.ts';
 import type { NodeProblem, ReportedNode } from './needs.ts';
 
 interface StatusData {

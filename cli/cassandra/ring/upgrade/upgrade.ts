@@ -1,7 +1,7 @@
 /** Upgrades the cluster to the Cassandra version of its deployed images. */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused } from '../../../../app/platform/concurrency/wait-for-condition.ts';
 import { distinctMajorVersions, requireSameMajorVersion } from '../../cluster/major-version.ts';
 import type { Backups } from '../../cluster/target.ts';
 import type { OperationContext } from '../operation.ts';

@@ -9,7 +9,7 @@ import { registerMailRoutes } from '../../../../app/box/admin/mail-routes.ts';
 import { NO_TRANSPORT } from '../../../../app/mail/mailer.ts';
 import { openSmtpTransport } from '../../../../app/mail/transport-smtp.ts';
 import { MINUTE_MS } from '../../../../app/platform/durations.ts';
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 
 const LOGIN = { username: 'postmaster', password: 'sésame+postmaster 1' };
 

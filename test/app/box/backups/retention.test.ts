@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { type Retention, selectExpired } from '../../../../app/box/backups/retention.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
-import { type ClockReading, nextSteadyTime } from '../../../../app/platform/steady-clock.ts';
+import { type ClockReading, nextSteadyTime } from '../../../../app/platform/time/steady-clock.ts';
 
 const DEFAULT = { days: 7, weeks: 4 };
 

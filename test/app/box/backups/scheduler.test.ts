@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { type BackupFolderOptions, openBackupFolder } from '../../../../app/box/backups/backup-folder.ts';
 import { createScheduler, type StartingScheduler } from '../../../../app/box/backups/scheduler.ts';
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { fileOf, unpack } from '../../../releases/released.ts';

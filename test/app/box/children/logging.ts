@@ -1,5 +1,5 @@
 /** Test child process that logs one line and exits. */
 
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 
 createLogger({ service: 'keysigner' }).info('stopping');

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { chmodSync, cpSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findPorts } from '../../../../app/box/network/ports.ts';
-import { terminateProcess } from '../../../../app/platform/child.ts';
+import { terminateProcess } from '../../../../app/platform/process/child.ts';
 import { buildRelease } from '../../../../cli/release/build.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { descendantProcesses } from '../../../../tools/rigs/processes.ts';

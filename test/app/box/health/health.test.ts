@@ -6,7 +6,7 @@ import { expect, jest, test } from '@jest/globals';
 import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
 import { createHealthChecker, failingNames } from '../../../../app/box/health/health.ts';
 import { createHealthChecks } from '../../../../app/box/health/health-checks.ts';
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { temporaryFile } from '../../storage/sql/temporary.ts';
 

@@ -5,7 +5,7 @@ import { hasSeparateProcesses, readBoxConfig } from '../../../../app/box/options
 import { loadBoxConfig, OptionsRefused } from '../../../../app/box/options/options.ts';
 import { planBox } from '../../../../app/box/plan/roles.ts';
 import { readMailSinkConfig } from '../../../../app/mail/sink/config.ts';
-import { ConfigError } from '../../../../app/platform/config.ts';
+import { ConfigError } from '../../../../app/platform/settings/config.ts';
 import { readDbwriterConfig } from '../../../../app/services/dbwriter/config.ts';
 import { readKeysignerConfig } from '../../../../app/services/keysigner/config.ts';
 import { readSyncstorageConfig } from '../../../../app/services/syncstorage/config.ts';

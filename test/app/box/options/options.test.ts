@@ -6,7 +6,7 @@ import { expect, jest, test } from '@jest/globals';
 import { readBoxConfig } from '../../../../app/box/options/config.ts';
 import { BOX_OPTIONS } from '../../../../app/box/options/option-table.ts';
 import { loadBoxConfig, optionsTakenByNpm } from '../../../../app/box/options/options.ts';
-import { readSecret } from '../../../../app/platform/secrets.ts';
+import { readSecret } from '../../../../app/platform/settings/secrets.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 

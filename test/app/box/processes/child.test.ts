@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { startPeriodicJob } from '../../../../app/box/processes/periodic-job.ts';
-import { startChild } from '../../../../app/platform/child.ts';
+import { startChild } from '../../../../app/platform/process/child.ts';
 import { signalProcess } from '../../../../tools/rigs/processes.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';

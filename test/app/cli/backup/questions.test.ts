@@ -14,7 +14,7 @@ let box: StoppedBox;
 let archive: string;
 let reply: 'yes' | 'no' | 'canceled';
 
-jest.doMock('../../../../app/cli/ask.ts', () => ({
+jest.doMock('../../../../app/platform/terminal/ask.ts', () => ({
   askYesNo: async () => reply === 'yes',
   askWithDefaultYes: async () => reply,
 }));

@@ -11,7 +11,7 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Tag } from '../../../../app/host/boot/attachable.ts';
 import { associateAddress, attachVolume } from '../../../../app/host/boot/ec2.ts';
-import { systemClock } from '../../../../app/platform/waiting.ts';
+import { systemClock } from '../../../../app/platform/concurrency/waiting.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../tools/moto/moto.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { allocateAddress, createVolume, ec2Of, recordingLog, runInstance, ZONE } from './rig.ts';

@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { describe, expect, test } from '@jest/globals';
 import { findWrittenBlock, readRange } from '../../../../app/host/boot/blank-device.ts';
 import { ensureFileSystem, waitForDevice } from '../../../../app/host/boot/file-system.ts';
-import { systemClock } from '../../../../app/platform/waiting.ts';
+import { systemClock } from '../../../../app/platform/concurrency/waiting.ts';
 import { writeNewVolume } from '../../../../tools/rehearse/instances/volume-files.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { blankDisk, nameDevice } from './rig.ts';

@@ -13,7 +13,7 @@ import {
   RunInstancesCommand,
 } from '@aws-sdk/client-ec2';
 import type { Tag } from '../../../../app/host/boot/attachable.ts';
-import type { Log } from '../../../../app/platform/log.ts';
+import type { Log } from '../../../../app/platform/log/log.ts';
 import type { Moto } from '../../../../tools/moto/moto.ts';
 import { writeNewVolume } from '../../../../tools/rehearse/instances/volume-files.ts';
 

@@ -11,7 +11,7 @@ import { readPositions } from '../../../../app/host/log-agent/positions.ts';
 import { WINDOW_LINES } from '../../../../app/host/log-agent/rsyslog.ts';
 import { restartStalledAgent, superviseAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
-import type { Log } from '../../../../app/platform/log.ts';
+import type { Log } from '../../../../app/platform/log/log.ts';
 import {
   type Agent,
   createTestCa,

@@ -8,7 +8,7 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { cleanLogs, segmentsToDelete } from '../../../../app/host/log-agent/cleaner.ts';
 import type { Segment } from '../../../../app/host/log-agent/segments.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import type { Log } from '../../../../app/platform/log.ts';
+import type { Log } from '../../../../app/platform/log/log.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const MIB = 2 ** 20;

@@ -6,9 +6,9 @@
 import cluster from 'node:cluster';
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createHttpServer } from '../../../../app/platform/http-server.ts';
-import { runService } from '../../../../app/platform/lifecycle.ts';
-import { startProcessCluster } from '../../../../app/platform/process-cluster.ts';
+import { createHttpServer } from '../../../../app/platform/http/http-server.ts';
+import { runService } from '../../../../app/platform/process/lifecycle.ts';
+import { startProcessCluster } from '../../../../app/platform/process/process-cluster.ts';
 
 const RESPONSE_DELAY_MS = 2;
 const broken = process.argv[2] ?? '';

@@ -1,7 +1,7 @@
 /** A test service whose argument selects how it fails during startup or shutdown. */
 
-import { ConfigError } from '../../../../app/platform/config.ts';
-import { runService } from '../../../../app/platform/lifecycle.ts';
+import { runService } from '../../../../app/platform/process/lifecycle.ts';
+import { ConfigError } from '../../../../app/platform/settings/config.ts';
 
 const scenario = process.argv[2];
 

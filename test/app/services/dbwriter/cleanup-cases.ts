@@ -2,8 +2,8 @@
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
-import { metricsOf } from '../../../../app/platform/metrics.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
+import { metricsOf } from '../../../../app/platform/metrics/metrics.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createAccountLookup } from '../../../../app/services/dbwriter/assignments/accounts.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';

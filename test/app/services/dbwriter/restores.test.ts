@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { minNewUid } from '../../../../app/domain/assignments/least-uid.ts';
 import { credentialValidAt, tokenPayload } from '../../../../app/domain/assignments/token-payload.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createAccountLookup } from '../../../../app/services/dbwriter/assignments/accounts.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';

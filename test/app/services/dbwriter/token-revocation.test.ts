@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { credentialValidAt } from '../../../../app/domain/assignments/token-payload.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createSyncData, type SyncData } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import {

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { moveUsers } from '../../../../app/cli/assignments/drain.ts';
 import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
-import { metricsOf } from '../../../../app/platform/metrics.ts';
+import { metricsOf } from '../../../../app/platform/metrics/metrics.ts';
 import { createMultiNodeData } from '../../../../app/services/dbwriter/assignments/multi-node-data.ts';
 import type { ConnectToStorage } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';

@@ -2,7 +2,7 @@
 
 import { moveUsers } from '../../../../app/cli/assignments/drain.ts';
 import { ownerOf } from '../../../../app/domain/assignments/token-payload.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createAccountLookup } from '../../../../app/services/dbwriter/assignments/accounts.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';

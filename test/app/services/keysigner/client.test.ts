@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
-import { createHttpServer, listeningPort } from '../../../../app/platform/http-server.ts';
+import { createHttpServer, listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createKeysignerClient, KeysignerUnavailable } from '../../../../app/services/keysigner/client.ts';
 import { SigningUnavailable, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';

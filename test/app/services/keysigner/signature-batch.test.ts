@@ -1,7 +1,7 @@
 /** Tests that each request in a signing batch is validated, limited and logged individually. */
 
 import { describe, expect, test } from '@jest/globals';
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 import { SigningUnavailable, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';
 import { callKeysigner, keysignerServer, limitOf, REQUEST } from '../../../support/keysigner.ts';
 import { RFC_KEY_SET } from '../../../support/rfc7515-key.ts';

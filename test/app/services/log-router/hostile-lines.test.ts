@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { isJsonTooDeep } from '../../../../app/platform/json-depth.ts';
+import { isJsonTooDeep } from '../../../../app/platform/text/json-depth.ts';
 import { toLogDocument } from '../../../../app/services/log-router/documents.ts';
 import { createMetricAggregator } from '../../../../app/services/log-router/metrics/log-metrics.ts';
 

@@ -2,10 +2,10 @@
 
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import type { ServiceToken } from '../../../../app/domain/assignments/service-token.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
-import { metricsOf } from '../../../../app/platform/metrics.ts';
-import { createPairSecrets } from '../../../../app/platform/secrets.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
+import { metricsOf } from '../../../../app/platform/metrics/metrics.ts';
 import { createServiceCaller } from '../../../../app/platform/service-call/caller.ts';
+import { createPairSecrets } from '../../../../app/platform/settings/secrets.ts';
 import { STORAGE_CALLS } from '../../../../app/services/syncstorage/client.ts';
 import {
   authorizationOf,

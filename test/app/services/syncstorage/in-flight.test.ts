@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createAdmission } from '../../../../app/services/syncstorage/in-flight.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { testOnLinux } from '../../../support/linux-only.ts';

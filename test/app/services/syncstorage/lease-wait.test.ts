@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from '@jest/globals';
-import { STALLED_MS } from '../../../../app/platform/connection-limit.ts';
+import { STALLED_MS } from '../../../../app/platform/http/connection-limit.ts';
 import { LEASE_WAIT_MS } from '../../../../app/services/syncstorage/lease/wait.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { authorizationOf, openStorageService, START, tokenOf } from './support/storage-service.ts';

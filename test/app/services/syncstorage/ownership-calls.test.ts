@@ -1,7 +1,7 @@
 /** Tests what the storage service tells a dbwriter about the owners of uids. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createStorageClient, type StorageClient } from '../../../../app/services/syncstorage/client.ts';
 import { HISTORY, historyUser } from './support/password-history.ts';

@@ -7,7 +7,7 @@ import type { FastifyInstance } from 'fastify';
 import { openAccessFiles } from '../../../../app/box/external-accounts/access-files.ts';
 import { makeAssertion, wellKnownKey } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
-import type { Environment } from '../../../../app/platform/config.ts';
+import type { Environment } from '../../../../app/platform/settings/config.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
 import { type BoxServices, openBoxServices, signIn } from '../../../support/box-services.ts';
 import { keyIdAt } from '../../../support/sync-requests.ts';

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
-import { ConfigError } from '../../../../app/platform/config.ts';
+import { ConfigError } from '../../../../app/platform/settings/config.ts';
 import { readTokenserverConfig } from '../../../../app/services/tokenserver/config.ts';
 import { buildDiscoveryDocument } from '../../../../app/services/tokenserver/discovery.ts';
 

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Agent, MockAgent } from 'undici';
 import { createAssertionKey } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { createGuardedAgent } from '../../../../app/platform/guarded-agent.ts';
+import { createGuardedAgent } from '../../../../app/platform/http/guarded-agent.ts';
 import {
   createIssuers,
   type IssuersOptions,

@@ -12,7 +12,7 @@ import { signingSecretSchema } from '../../../../app/domain/assignments/signing-
 import { createAssertionKey, signClaims } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { readJsonSecret } from '../../../../app/platform/secrets.ts';
+import { readJsonSecret } from '../../../../app/platform/settings/secrets.ts';
 import { startBox, type TestBox } from '../../../../tools/rigs/box.ts';
 import { callStorageNode, type StorageNode, startStorageNode } from '../../../support/storage-node.ts';
 

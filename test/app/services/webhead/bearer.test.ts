@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { type AccountsClient, createAccountsClient } from '../../../../app/client/client.ts';
 import { deriveCredentials } from '../../../../app/client/onepw.ts';
 import { deriveToken, TOKEN_KINDS, type TokenKind } from '../../../../app/domain/accounts/tokens.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
 import type { WebheadService } from '../../../../app/services/webhead/service.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';

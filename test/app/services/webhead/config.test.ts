@@ -1,7 +1,7 @@
 /** Tests validation of the webhead's configuration, including the production checks. */
 
 import { expect, test } from '@jest/globals';
-import { ConfigError } from '../../../../app/platform/config.ts';
+import { ConfigError } from '../../../../app/platform/settings/config.ts';
 import { readWebheadConfig } from '../../../../app/services/webhead/config.ts';
 
 const PRODUCTION = {

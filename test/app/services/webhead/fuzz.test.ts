@@ -9,7 +9,7 @@ import { SERVICE_ERRORS } from '../../../../app/domain/accounts/service-errors.t
 import { deriveToken, TOKEN_KINDS, type TokenKind } from '../../../../app/domain/accounts/tokens.ts';
 import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import type { Route } from '../../../../app/services/webhead/route.ts';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';

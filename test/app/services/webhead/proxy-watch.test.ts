@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { FastifyRequest } from 'fastify';
-import type { Log } from '../../../../app/platform/log.ts';
+import type { Log } from '../../../../app/platform/log/log.ts';
 import { createProxyWatch } from '../../../../app/services/webhead/proxy-watch.ts';
 import { clientAddress } from '../../../../app/services/webhead/request-context.ts';
 

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent } from 'undici';
-import { metricsOf } from '../../../../app/platform/metrics.ts';
+import { metricsOf } from '../../../../app/platform/metrics/metrics.ts';
 import { createPush } from '../../../../app/services/webhead/push.ts';
 import type { DeviceRecord } from '../../../../app/storage/records.ts';
 import { until } from '../../../../tools/waiting.ts';

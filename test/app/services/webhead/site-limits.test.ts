@@ -1,7 +1,7 @@
 /** The limits per client address: sign-ups, emails and wrong passwords. */
 
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { createSiteResolver } from '../../../../app/platform/client-sites.ts';
+import { createSiteResolver } from '../../../../app/platform/http/client-sites.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { bearer } from '../../../support/bearer-fetch.ts';
 import { STORES } from '../../../support/stores.ts';

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { type AccountsClient, createAccountsClient } from '../../../../app/client/client.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createSyncData } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import { createStorageClient } from '../../../../app/services/syncstorage/client.ts';

@@ -3,7 +3,7 @@
 import { createRequire } from 'node:module';
 import { expect, test } from '@jest/globals';
 import cassandra from 'cassandra-driver';
-import { SecretUnavailable } from '../../../../app/platform/secrets.ts';
+import { SecretUnavailable } from '../../../../app/platform/settings/secrets.ts';
 import {
   causeOf,
   type DriverNodeState,

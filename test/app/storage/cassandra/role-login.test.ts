@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import driver from 'cassandra-driver';
-import type { Log } from '../../../../app/platform/log.ts';
+import type { Log } from '../../../../app/platform/log/log.ts';
 import { openRoleLogin, type RoleLogin } from '../../../../app/storage/cassandra/role-login.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 

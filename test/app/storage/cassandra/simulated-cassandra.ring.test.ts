@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { forEachConcurrent } from '../../../../app/platform/for-each-concurrent.ts';
+import { forEachConcurrent } from '../../../../app/platform/concurrency/for-each-concurrent.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { createRandom } from '../../../../tools/prove/workload/random.ts';

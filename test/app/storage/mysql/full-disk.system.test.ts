@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 import { createDbwriterServer } from '../../../../app/services/dbwriter/server.ts';
 import { query } from '../../../../app/services/syncstorage/mysql/database.ts';
 import { setUpRecordsDatabase } from '../../../../app/services/syncstorage/mysql/schema.ts';

@@ -30,8 +30,8 @@ import {
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { ListCommandsCommand, SSMClient } from '@aws-sdk/client-ssm';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { explain } from '../../../../app/platform/explain.ts';
-import type { Clock } from '../../../../app/platform/waiting.ts';
+import type { Clock } from '../../../../app/platform/concurrency/waiting.ts';
+import { explain } from '../../../../app/platform/text/explain.ts';
 import { openAwsHosts } from '../../../../cli/cassandra/cluster/aws-hosts.ts';
 import { environmentTarget } from '../../../../cli/cassandra/cluster/environment-target.ts';
 import type { ClusterTarget } from '../../../../cli/cassandra/cluster/target.ts';

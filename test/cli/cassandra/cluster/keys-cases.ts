@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { nodeSecretSchema } from '../../../../app/cassandra/node/configuration/node-secret.ts';
 import { createNodeCertificate } from '../../../../app/platform/certificates/certificates.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
-import { createLogger } from '../../../../app/platform/log.ts';
+import { createLogger } from '../../../../app/platform/log/log.ts';
 import { type CassandraDriver, connectDriver } from '../../../../app/storage/cassandra/driver.ts';
 import { caSecretSchema } from '../../../../cli/aws/secrets/ca-secret.ts';
 import { openFileStore } from '../../../../cli/keys/file-store.ts';

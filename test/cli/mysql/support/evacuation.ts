@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from '@jest/globals';
 import { withDbwriters } from '../../../../app/cli/dbwriter-target.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
+import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createNodeCommands } from '../../../../app/services/dbwriter/assignments/nodes.ts';
 import { createDbwriterServer, defineCaller } from '../../../../app/services/dbwriter/server.ts';
 import { NODE_COMMANDS } from '../../../../app/storage/commands/table.ts';

@@ -8,7 +8,7 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import { DAY_MS, HOUR_MS } from '../../../../platform/durations.ts';
-import { nextSteadyTime, type Uptime } from '../../../../platform/steady-clock.ts';
+import { nextSteadyTime, type Uptime } from '../../../../platform/time/steady-clock.ts';
 import { fromSyncTime, toSyncTime } from '../../times.ts';
 
 /** A reboot counts the time since the saved reading, up to a day. More frequent writes would keep an idle disk awake. */

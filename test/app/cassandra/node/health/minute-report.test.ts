@@ -4,7 +4,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import type { NodeMetrics } from '../../../../../app/cassandra/node/health/metrics.ts';
 import { logEachMinute } from '../../../../../app/cassandra/node/health/minute-report.ts';
 import type { Health } from '../../../../../app/cassandra/node/health/observer.ts';
-import type { Log } from '../../../../../app/platform/log.ts';
+import type { Log } from '../../../../../app/platform/log/log.ts';
 import { until } from '../../../../../tools/waiting.ts';
 
 const FIGURES: NodeMetrics = {

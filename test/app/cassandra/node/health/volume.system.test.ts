@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { hintBytes, readVolumeState } from '../../../../../app/cassandra/node/health/volume.ts';
-import { singleFlight } from '../../../../../app/platform/bounded-calls.ts';
+import { singleFlight } from '../../../../../app/platform/concurrency/bounded-calls.ts';
 
 const MEBIBYTE = 1_048_576;
 /** Mounting requires root. CI runs as root, so it does not skip these tests. */

@@ -11,7 +11,7 @@ import {
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { attachInterface } from '../../../../../app/cassandra/node/identity/interface.ts';
 import type { Tag } from '../../../../../app/host/boot/attachable.ts';
-import { systemClock } from '../../../../../app/platform/waiting.ts';
+import { systemClock } from '../../../../../app/platform/concurrency/waiting.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../../tools/moto/moto.ts';
 import { until } from '../../../../../tools/waiting.ts';
 import { ec2Of, recordingLog, runInstance, ZONE } from '../../../host/boot/rig.ts';

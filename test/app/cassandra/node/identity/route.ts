@@ -6,8 +6,8 @@ import { createRouteRestorer } from '../../../../../app/cassandra/node/identity/
 import { excludeFromNetworkd, writeNodeRoute } from '../../../../../app/cassandra/node/identity/node-route.ts';
 import { addressInSubnet, ensureRouted, waitForLink } from '../../../../../app/cassandra/node/identity/routing.ts';
 import type { ManagementClient } from '../../../../../app/cassandra/node/management/client.ts';
-import { createLogger } from '../../../../../app/platform/log.ts';
-import { systemClock } from '../../../../../app/platform/waiting.ts';
+import { systemClock } from '../../../../../app/platform/concurrency/waiting.ts';
+import { createLogger } from '../../../../../app/platform/log/log.ts';
 import { RING_NODE } from '../settings.ts';
 
 const [address = '', subnet = '', macAddress = '', step = 'route'] = process.argv.slice(2);

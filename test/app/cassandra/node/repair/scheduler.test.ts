@@ -9,7 +9,7 @@ import {
 import { readRepairMetrics } from '../../../../../app/cassandra/node/repair/records.ts';
 import { createRepairScheduler, isPaxosRepairDue } from '../../../../../app/cassandra/node/repair/scheduler.ts';
 import { HOUR_MS } from '../../../../../app/platform/durations.ts';
-import type { Log } from '../../../../../app/platform/log.ts';
+import type { Log } from '../../../../../app/platform/log/log.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 
 const MIDNIGHT = Date.parse('2026-12-22T00:00:00Z');

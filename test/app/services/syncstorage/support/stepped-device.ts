@@ -1,6 +1,6 @@
 /** A simulated device whose requests are sent only when the test says so. */
 
-import type { Clock } from '../../../../../app/platform/waiting.ts';
+import type { Clock } from '../../../../../app/platform/concurrency/waiting.ts';
 import type { SimulatedDesktop, SimulatedDevice, SimulatedPhone } from './simulated-devices.ts';
 import type { SendRequest } from './storage-service.ts';
 

@@ -3,10 +3,10 @@
 import type { FastifyInstance } from 'fastify';
 import { pino } from 'pino';
 import { createTokenSigner, type ServiceToken } from '../../../../../app/domain/assignments/service-token.ts';
+import type { Clock } from '../../../../../app/platform/concurrency/waiting.ts';
 import { MINUTE_MS } from '../../../../../app/platform/durations.ts';
 import { writeHawkHeader } from '../../../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../../../app/platform/hawk/mac.ts';
-import type { Clock } from '../../../../../app/platform/waiting.ts';
 import { createAuthentication } from '../../../../../app/services/syncstorage/authentication.ts';
 import { createFailover } from '../../../../../app/services/syncstorage/failover.ts';
 import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';

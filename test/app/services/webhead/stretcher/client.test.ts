@@ -7,7 +7,7 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { retry } from '../../../../../app/platform/waiting.ts';
+import { retry } from '../../../../../app/platform/concurrency/waiting.ts';
 import {
   connectStretcher,
   type Stretcher,
