@@ -6,7 +6,7 @@ import { ConfigError } from '../platform/settings/config.ts';
 import { SecretUnavailable } from '../platform/settings/secrets.ts';
 import { SchemaRefused } from '../storage/cassandra/schema-version.ts';
 import { DatabaseIncomplete } from '../storage/completeness.ts';
-import { DatabaseUnwritable } from '../storage/sqlite-errors.ts';
+import { DatabaseUnwritable } from '../storage/sqlite/errors.ts';
 import { DataFolderInvalid, DataFolderRefused } from './data-folder/data-folder.ts';
 import { PortTaken } from './network/ports.ts';
 import { EXIT_USAGE, OptionsRefused } from './options/options.ts';

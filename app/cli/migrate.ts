@@ -41,7 +41,7 @@ async function runOnSqlite(options: MigrateOptions): Promise<void> {
     import('../storage/sql/dialect/sqlite.ts'),
     import('../storage/sql/migrate.ts'),
   ]);
-  const { accountsGaps, assertNoGaps } = await import('../storage/sqlite-completeness.ts');
+  const { accountsGaps, assertNoGaps } = await import('../storage/sqlite/completeness.ts');
   const { file, dryRun } = options;
   if (existsSync(file)) assertNoGaps(file, await accountsGaps(file));
   if (dryRun) {

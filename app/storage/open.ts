@@ -17,8 +17,8 @@ import { MigrationRefused, migrateToLatest, pendingMigrations } from './sql/migr
 import { createSqlReader } from './sql/reader.ts';
 import type { Database } from './sql/schema.ts';
 import { createSqlStore } from './sql/store.ts';
-import { accountsGaps, assertNoGaps } from './sqlite-completeness.ts';
-import { withDamageCheck } from './sqlite-damage.ts';
+import { accountsGaps, assertNoGaps } from './sqlite/completeness.ts';
+import { withDamageCheck } from './sqlite/damage.ts';
 
 /**
  * Maximum backoff between attempts to open the store. It is longer for Cassandra, because each attempt logs in, and a

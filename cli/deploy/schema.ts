@@ -2,7 +2,7 @@
 
 import { sql } from 'kysely';
 import { MIGRATIONS as SYNC_MYSQL_MIGRATIONS } from '../../app/services/syncstorage/mysql/schema.ts';
-import { MIGRATIONS as SYNC_SQLITE_MIGRATIONS } from '../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS as SYNC_SQLITE_MIGRATIONS } from '../../app/services/syncstorage/sqlite/database.ts';
 import { MIGRATIONS as CASSANDRA_MIGRATIONS, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
 import { recordedMigrations } from '../../app/storage/cassandra/schema-version.ts';
 import { MARKER_MIGRATION } from '../../app/storage/move-marker.ts';

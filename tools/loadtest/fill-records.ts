@@ -1,6 +1,6 @@
 /** Bulk-loads the Sync records of long-time users into a SQLite file. */
 
-import { openRecords } from '../../app/services/syncstorage/store/database.ts';
+import { openRecords } from '../../app/services/syncstorage/sqlite/database.ts';
 import { COLLECTION_NAMES, generateRecords } from './sample-records.ts';
 
 /** Each collection's share of a typical user's records. */

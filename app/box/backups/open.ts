@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Log } from '../../platform/log/log.ts';
 import { ConfigError } from '../../platform/settings/config.ts';
 import { readUptime } from '../../platform/time/steady-clock.ts';
-import { trackFiles } from '../../storage/sqlite-open-files.ts';
+import { trackFiles } from '../../storage/sqlite/open-files.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../data-folder/layout.ts';
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../options/config.ts';
 import { operatorCommand } from '../options/operator-command.ts';

@@ -2,9 +2,9 @@
 
 import { existsSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
-import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../services/syncstorage/store/database.ts';
+import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../services/syncstorage/sqlite/database.ts';
 import { MIGRATIONS as ACCOUNTS_MIGRATIONS } from '../../storage/sql/migrate.ts';
-import { appliedAccountsMigrations, openSnapshot, recordsVersion } from '../../storage/sqlite-completeness.ts';
+import { appliedAccountsMigrations, openSnapshot, recordsVersion } from '../../storage/sqlite/completeness.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
 import { type BoxConfig, storeKindOf } from '../options/config.ts';
 

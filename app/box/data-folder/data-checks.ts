@@ -14,11 +14,11 @@ import { ignoreMissing } from '../../platform/files/file-errors.ts';
 import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { secretFilePath } from '../../platform/settings/secrets.ts';
 import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
-import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../services/syncstorage/store/database.ts';
+import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../services/syncstorage/sqlite/database.ts';
 import { readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
-import { accountsGaps, assertNoGaps, recordsGaps } from '../../storage/sqlite-completeness.ts';
-import { findLostLog } from '../../storage/sqlite-damage.ts';
-import { findMappingFix, isCorruptionError } from '../../storage/sqlite-errors.ts';
+import { accountsGaps, assertNoGaps, recordsGaps } from '../../storage/sqlite/completeness.ts';
+import { findLostLog } from '../../storage/sqlite/damage.ts';
+import { findMappingFix, isCorruptionError } from '../../storage/sqlite/errors.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 

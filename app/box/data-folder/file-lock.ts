@@ -3,7 +3,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { retry } from '../../platform/concurrency/waiting.ts';
 import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
-import { trackFiles } from '../../storage/sqlite-open-files.ts';
+import { trackFiles } from '../../storage/sqlite/open-files.ts';
 
 /** A holder only writes and flushes one file, so two seconds of waiting cover a slow disk. */
 const ATTEMPTS_MAX = 100;

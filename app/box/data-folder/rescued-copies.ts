@@ -1,7 +1,7 @@
 /** Tells the operator about the rescued copies in a data folder. Only the operator knows which side has the right data. */
 
 import { join } from 'node:path';
-import { findRescuedCopies, type RescuedCopy } from '../../storage/sqlite-rescued-copies.ts';
+import { findRescuedCopies, type RescuedCopy } from '../../storage/sqlite/rescued-copies.ts';
 import { operatorCommand } from '../options/operator-command.ts';
 import { DATABASES } from './layout.ts';
 

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { parseAccountUser } from '../../domain/assignments/account-users.ts';
 import type { NodeSecrets } from '../../domain/assignments/node-secrets.ts';
-import { readAddresses } from '../../services/syncstorage/store/addresses.ts';
+import { readAddresses } from '../../services/syncstorage/sqlite/addresses.ts';
 import type { DataActivity } from '../../storage/move-users.ts';
 import type { DataFolder } from './data-folder.ts';
 

@@ -14,7 +14,7 @@ import { retry } from '../../platform/concurrency/waiting.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { readJsonSecret, secretFilePath } from '../../platform/settings/secrets.ts';
-import { addPendingAddress, deleteOtherAddresses } from '../../services/syncstorage/store/addresses.ts';
+import { addPendingAddress, deleteOtherAddresses } from '../../services/syncstorage/sqlite/addresses.ts';
 import type { NodeRecord } from '../../storage/assignment-ports.ts';
 import { moveNode } from '../../storage/move-node.ts';
 import { type MovedUsers, moveUsers } from '../../storage/move-users.ts';

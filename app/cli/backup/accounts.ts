@@ -5,7 +5,7 @@ import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { checkDecryption } from '../../services/dbwriter/decryption-check.ts';
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../storage/sql/migrate.ts';
-import { accountsGaps } from '../../storage/sqlite-completeness.ts';
+import { accountsGaps } from '../../storage/sqlite/completeness.ts';
 import { hasTablesAndNoViews, isIntact } from './databases.ts';
 
 export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];

@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
 import { measureFreeSpace } from '../../box/archive/disk.ts';
 import { RECORDS_FILE } from '../../box/data-folder/layout.ts';
-import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/store/password-history/schema.ts';
+import { ERASE_ALL_HISTORIES } from '../../services/syncstorage/sqlite/password-history/schema.ts';
 import { immutableUri } from './databases.ts';
 
 /** The copy may share its disk with the running server. */

@@ -22,7 +22,7 @@ import { SIGN_UP_FILE } from '../../box/external-accounts/access-files.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts/external-accounts-files.ts';
 import { LOCAL_STORAGE_FILE } from '../../box/node-secrets/local-storage.ts';
 import { describeFileError } from '../../platform/files/file-errors.ts';
-import { isCorruptionError } from '../../storage/sqlite-errors.ts';
+import { isCorruptionError } from '../../storage/sqlite/errors.ts';
 import { usesMysql, writeUserList } from './mysql.ts';
 
 const BUSY_TIMEOUT_MS = 5000;

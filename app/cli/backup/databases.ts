@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
 import { quoteUntrusted } from '../../box/archive/manifest.ts';
-import { findLostLog, lockExclusively } from '../../storage/sqlite-damage.ts';
-import { isBusyError, isCorruptionError } from '../../storage/sqlite-errors.ts';
+import { findLostLog, lockExclusively } from '../../storage/sqlite/damage.ts';
+import { isBusyError, isCorruptionError } from '../../storage/sqlite/errors.ts';
 
 /** SQLite's busy timeout. A service process that is still shutting down may hold a lock. */
 const BUSY_TIMEOUT_MS = 5000;

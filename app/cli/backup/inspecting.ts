@@ -7,7 +7,7 @@ import { BackupRefused } from '../../box/archive/manifest.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../box/data-folder/layout.ts';
 import { ownerOf } from '../../domain/assignments/token-payload.ts';
 import { describeFileError } from '../../platform/files/file-errors.ts';
-import { findLostLog } from '../../storage/sqlite-damage.ts';
+import { findLostLog } from '../../storage/sqlite/damage.ts';
 import { checkAccountsDatabase, checkRecordsDatabase } from './database-checks.ts';
 import { checkpointDatabase, immutableUri } from './databases.ts';
 

@@ -5,14 +5,14 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { RECORD_OVERHEAD_BYTES } from '../../services/syncstorage/rules.ts';
-import { inTransaction } from '../../services/syncstorage/store/database.ts';
+import { inTransaction } from '../../services/syncstorage/sqlite/database.ts';
 import {
   ERASE_ALL_HISTORIES,
   INSERT_VERSION,
   KEYS_BYTES_MAX,
   PASSWORD_HISTORY_TABLES,
   ROLLBACK_TRIGGERS,
-} from '../../services/syncstorage/store/password-history/schema.ts';
+} from '../../services/syncstorage/sqlite/password-history/schema.ts';
 import { readColumn, readWithLog } from './inspecting.ts';
 
 interface CarryOptions {

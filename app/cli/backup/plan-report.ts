@@ -6,7 +6,7 @@ import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/data-folder/layout.ts';
 import { isThunderbirdUser } from '../../domain/assignments/account-users.ts';
 import { ownerOf } from '../../domain/assignments/token-payload.ts';
 import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
-import { findLostLog } from '../../storage/sqlite-damage.ts';
+import { findLostLog } from '../../storage/sqlite/damage.ts';
 import { immutableUri } from './databases.ts';
 import { hasLog } from './inspecting.ts';
 import type { PresentRecords } from './present-records.ts';

@@ -31,7 +31,7 @@ import {
   parseCopyPath,
   type RescuedCopy,
   setAsidePath,
-} from '../../storage/sqlite-rescued-copies.ts';
+} from '../../storage/sqlite/rescued-copies.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { withCleanup } from './files.ts';

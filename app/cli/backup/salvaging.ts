@@ -2,7 +2,7 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import { isFullDiskError } from '../../box/archive/disk.ts';
-import { inTransaction, MIGRATIONS, openRecords } from '../../services/syncstorage/store/database.ts';
+import { inTransaction, MIGRATIONS, openRecords } from '../../services/syncstorage/sqlite/database.ts';
 
 const COLLECTIONS = "('meta', 'crypto', 'passwords')";
 /** Either index finds a collection's records, so one of them may be damaged. */

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, refuseBrokenLink } from '../../box/data-folder/layout.ts';
 import { isRestoreInterrupted } from '../../box/data-folder/replacing.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
-import { findLostLog } from '../../storage/sqlite-damage.ts';
-import { describePendingCopy, findPendingCopy } from '../../storage/sqlite-rescued-copies.ts';
+import { findLostLog } from '../../storage/sqlite/damage.ts';
+import { describePendingCopy, findPendingCopy } from '../../storage/sqlite/rescued-copies.ts';
 import { usesMysql } from './mysql.ts';
 
 /** @throws Error unless the folder holds the complete data of a box that uses SQLite or MySQL */

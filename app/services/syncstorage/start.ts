@@ -5,7 +5,7 @@ import { listeningPort, tlsFiles } from '../../platform/http/http-server.ts';
 import type { Log } from '../../platform/log/log.ts';
 import type { HttpService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/settings/secrets.ts';
-import { explainWriteError } from '../../storage/sqlite-errors.ts';
+import { explainWriteError } from '../../storage/sqlite/errors.ts';
 import { createAuthentication } from './authentication.ts';
 import { startCleaning } from './cleaning.ts';
 import { readSyncstorageConfig, type SyncstorageConfig } from './config.ts';
@@ -15,9 +15,9 @@ import { INTERNAL_LIMITS, MIB, MYSQL_QUOTA_MIB } from './limits.ts';
 import { createNodeSecrets, type NodeSecretsReader } from './node-secrets.ts';
 import type { RecordStore } from './ports.ts';
 import { createStorageServer } from './server.ts';
-import { startCheckpoints } from './store/checkpoints.ts';
-import { openRecords } from './store/database.ts';
-import { createSqliteStore } from './store/store.ts';
+import { startCheckpoints } from './sqlite/checkpoints.ts';
+import { openRecords } from './sqlite/database.ts';
+import { createSqliteStore } from './sqlite/store.ts';
 import { toSyncTime } from './times.ts';
 
 export async function startSyncstorage({ log, environment }: ServiceContext): Promise<HttpService> {

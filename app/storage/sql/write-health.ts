@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { createWriteProbe, type WriteProbe } from '../mysql/write-probe.ts';
 import { observeFailures } from '../observe-failures.ts';
 import type { AccountStore } from '../ports.ts';
-import { DatabaseUnwritable } from '../sqlite-errors.ts';
+import { DatabaseUnwritable } from '../sqlite/errors.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 import { runTransaction, withStoreErrors } from './unavailable.ts';
 

@@ -4,10 +4,10 @@ import { existsSync } from 'node:fs';
 import { DatabaseSync, type SQLInputValue } from 'node:sqlite';
 import { checkRecords } from '../../../app/box/data-folder/data-checks.ts';
 import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../../../app/services/syncstorage/rules.ts';
-import { readAddresses } from '../../../app/services/syncstorage/store/addresses.ts';
-import { MIGRATIONS, openRecords } from '../../../app/services/syncstorage/store/database.ts';
-import { assertNoGaps, recordsGaps } from '../../../app/storage/sqlite-completeness.ts';
-import { lockExclusively } from '../../../app/storage/sqlite-damage.ts';
+import { readAddresses } from '../../../app/services/syncstorage/sqlite/addresses.ts';
+import { MIGRATIONS, openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
+import { assertNoGaps, recordsGaps } from '../../../app/storage/sqlite/completeness.ts';
+import { lockExclusively } from '../../../app/storage/sqlite/damage.ts';
 
 /** The rows of each kind. Times are in hundredths of a second since the epoch, but `revokedBefore` is in ms. */
 export interface SyncRows {

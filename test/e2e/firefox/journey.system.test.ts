@@ -10,7 +10,7 @@ import type { Page } from 'puppeteer-core';
 import { type AccountsClient, createAccountsClient } from '../../../app/client/client.ts';
 import { deriveSyncKey } from '../../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
-import { createStorageReader } from '../../../app/services/syncstorage/store/reader.ts';
+import { createStorageReader } from '../../../app/services/syncstorage/sqlite/reader.ts';
 import { toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';

@@ -1,8 +1,8 @@
 /** A process that writes to both databases of a box through the real stores, and dies by a signal with both open: `FOLDER SIGNAL WRITES`. */
 
 import { join } from 'node:path';
-import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
-import { createStorageWriter } from '../../../app/services/syncstorage/store/writer.ts';
+import { openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
+import { createStorageWriter } from '../../../app/services/syncstorage/sqlite/writer.ts';
 import { accountOf, CREATED_AT, sessionOf } from '../../app/storage/records.ts';
 import { openEmbedded } from '../../app/storage/sql/temporary.ts';
 import { stoppedBoxAt } from './stopped-box.ts';

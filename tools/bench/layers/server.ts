@@ -39,7 +39,7 @@ import { createAuthentication } from '../../../app/services/syncstorage/authenti
 import { createNodeSecrets } from '../../../app/services/syncstorage/node-secrets.ts';
 import { checkConditions } from '../../../app/services/syncstorage/requests/conditions.ts';
 import { jsonObject, LAST_MODIFIED, TIMESTAMP } from '../../../app/services/syncstorage/responses.ts';
-import { createStorageReader } from '../../../app/services/syncstorage/store/reader.ts';
+import { createStorageReader } from '../../../app/services/syncstorage/sqlite/reader.ts';
 import { formatSyncTime, toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import { registerHeaders as registerTokenHeaders } from '../../../app/services/tokenserver/headers.ts';
 import { parseNumericClaim, readClientState } from '../../../app/services/tokenserver/proofs/proof.ts';

@@ -4,8 +4,8 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
-import { journalStatementsInMemory } from '../../../app/services/syncstorage/store/steps.ts';
+import { openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
+import { journalStatementsInMemory } from '../../../app/services/syncstorage/sqlite/steps.ts';
 import { generateRecords, type SampleRecord } from '../../loadtest/sample-records.ts';
 import { handleParentRequests } from '../parent-requests.ts';
 

@@ -1,7 +1,7 @@
 /** Adds long collections to a SQLite file, and users to any server, for benchmarks of large databases. */
 
 import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
-import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
 import { COMMIT_AND_FLUSH, collectionSize, type SampleUsers } from '../../loadtest/fill-records.ts';
 import { COLLECTION_NAMES, generateRecords } from '../../loadtest/sample-records.ts';
 import type { StorageEndpoint } from './endpoint.ts';

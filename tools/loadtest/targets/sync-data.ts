@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setImmediate } from 'node:timers/promises';
 import { openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import { minNewUid } from '../../../app/domain/assignments/least-uid.ts';
-import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
 import { openSqlite } from '../../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../../app/storage/sql/migrate.ts';
 import { ASSUMPTIONS } from '../../../regions/traffic.ts';

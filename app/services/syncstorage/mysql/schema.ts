@@ -15,7 +15,7 @@ import type { Database } from '../../../storage/sql/schema.ts';
 const PACKET_BYTES_MIN = 16_777_216;
 
 /**
- * The tables mean the same as on SQLite (see store/database.ts), but transactions maintain the sizes, and revocations
+ * The tables mean the same as on SQLite (see sqlite/database.ts), but transactions maintain the sizes, and revocations
  * are in the user's row. `versions` is created first and dumped last, which tells an interrupted migration from an
  * interrupted import. The names of later tables must sort before it.
  */

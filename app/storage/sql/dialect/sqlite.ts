@@ -16,9 +16,9 @@ import {
 import { LRUCache } from 'lru-cache';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
 import type { Log } from '../../../platform/log/log.ts';
-import { explainWriteError, isBusyError, isCorruptionError } from '../../sqlite-errors.ts';
-import { type OpenFiles, watchOpenFiles } from '../../sqlite-open-files.ts';
-import { watchWriteLock } from '../../sqlite-write-lock.ts';
+import { explainWriteError, isBusyError, isCorruptionError } from '../../sqlite/errors.ts';
+import { type OpenFiles, watchOpenFiles } from '../../sqlite/open-files.ts';
+import { watchWriteLock } from '../../sqlite/write-lock.ts';
 import type { Tables } from '../schema.ts';
 import type { SqlConnection } from './dialect.ts';
 

@@ -14,7 +14,7 @@ import { isBackupOverdue, nextAttemptAt } from '../../../../app/box/backups/sche
 import { createScheduler } from '../../../../app/box/backups/scheduler.ts';
 import { loadBoxConfig } from '../../../../app/box/options/options.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { MIGRATIONS, openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS, openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { stoppedBoxAt } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';

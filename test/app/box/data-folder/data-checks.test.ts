@@ -11,7 +11,7 @@ import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
 import { toStartFailure } from '../../../../app/box/start-errors.ts';
 import { encryptSecrets } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../../../app/services/dbwriter/keyring.ts';
-import { explainWriteError } from '../../../../app/storage/sqlite-errors.ts';
+import { explainWriteError } from '../../../../app/storage/sqlite/errors.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 

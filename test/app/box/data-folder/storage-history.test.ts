@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import { readStorageHistory } from '../../../../app/box/data-folder/storage-history.ts';
-import { saveCurrentAddress } from '../../../../app/services/syncstorage/store/addresses.ts';
-import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { saveCurrentAddress } from '../../../../app/services/syncstorage/sqlite/addresses.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { openEmbedded } from '../../storage/sql/temporary.ts';
 

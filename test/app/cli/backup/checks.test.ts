@@ -10,7 +10,7 @@ import { writeManifest } from '../../../../app/box/archive/manifest.ts';
 import { parseDestination, writeArchive } from '../../../../app/cli/backup/destination.ts';
 import { checkSourceFolder } from '../../../../app/cli/backup/source-checks.ts';
 import { createKeyring } from '../../../../app/services/dbwriter/keyring.ts';
-import { MIGRATIONS } from '../../../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
 import { accountOf } from '../../storage/records.ts';

@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from '@jest/globals';
 import { compactRecords } from '../../../../app/cli/backup/compacting.ts';
-import { ERASE_ALL_HISTORIES } from '../../../../app/services/syncstorage/store/password-history/schema.ts';
+import { ERASE_ALL_HISTORIES } from '../../../../app/services/syncstorage/sqlite/password-history/schema.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
 import { makeStoppedBox } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';

@@ -3,8 +3,8 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
-import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
-import { createStorageWriter } from '../../../../app/services/syncstorage/store/writer.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
+import { createStorageWriter } from '../../../../app/services/syncstorage/sqlite/writer.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { record, restoreRecords } from '../../../support/cli/backups.ts';
 import { tempDir } from '../../../support/temp-dir.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
 import { erasePasswordHistory, readOffSwitches } from '../../../../app/cli/backup/password-history.ts';
-import { PASSWORD_HISTORY_TABLES } from '../../../../app/services/syncstorage/store/password-history/schema.ts';
+import { PASSWORD_HISTORY_TABLES } from '../../../../app/services/syncstorage/sqlite/password-history/schema.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 let folder: string;

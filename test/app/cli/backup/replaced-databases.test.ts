@@ -9,7 +9,7 @@ import { isSameStore, readLastUid, revokeAllCredentials } from '../../../../app/
 import { readColumn } from '../../../../app/cli/backup/inspecting.ts';
 import { readOffSwitches } from '../../../../app/cli/backup/password-history.ts';
 import { takeSnapshot } from '../../../../app/cli/backup/snapshot.ts';
-import { MIGRATIONS } from '../../../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { command, fillRecords, PASSWORDS, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../../support/cli/stopped-box.ts';

@@ -5,8 +5,8 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createBatches, prepareBatchUpsert } from '../../../../app/services/syncstorage/store/batches.ts';
-import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { createBatches, prepareBatchUpsert } from '../../../../app/services/syncstorage/sqlite/batches.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import {
   ANAS,

@@ -7,8 +7,8 @@ import {
   deleteOtherAddresses,
   readAddresses,
   saveCurrentAddress,
-} from '../../../../app/services/syncstorage/store/addresses.ts';
-import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+} from '../../../../app/services/syncstorage/sqlite/addresses.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { ANAS, command, fillRecords, GLOBAL, KEYS, META, record, syncIdIn } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt, testFolder } from '../../../support/cli/stopped-box.ts';
 

@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createBatches } from '../../../../app/services/syncstorage/store/batches.ts';
-import { prepareCommitStep } from '../../../../app/services/syncstorage/store/commits.ts';
-import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
-import { createStorageWriter } from '../../../../app/services/syncstorage/store/writer.ts';
+import { createBatches } from '../../../../app/services/syncstorage/sqlite/batches.ts';
+import { prepareCommitStep } from '../../../../app/services/syncstorage/sqlite/commits.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
+import { createStorageWriter } from '../../../../app/services/syncstorage/sqlite/writer.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, type SendRequest, START, type StorageService } from './support/storage-service.ts';
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
-import { createSqliteStore } from '../../../../app/services/syncstorage/store/store.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
+import { createSqliteStore } from '../../../../app/services/syncstorage/sqlite/store.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { NODE, type SendRequest, START, serveStore } from './support/storage-service.ts';
 

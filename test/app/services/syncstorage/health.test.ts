@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createStorageHealth } from '../../../../app/services/syncstorage/store/health.ts';
+import { createStorageHealth } from '../../../../app/services/syncstorage/sqlite/health.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, type StorageService } from './support/storage-service.ts';
 

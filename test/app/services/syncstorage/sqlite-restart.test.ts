@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { MIGRATIONS, openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS, openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, START } from './support/storage-service.ts';

@@ -12,10 +12,10 @@ import { createFailover } from '../../../../../app/services/syncstorage/failover
 import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
 import { createStorageServer } from '../../../../../app/services/syncstorage/server.ts';
 import type { ServiceCalls } from '../../../../../app/services/syncstorage/service-calls.ts';
-import { saveCurrentAddress } from '../../../../../app/services/syncstorage/store/addresses.ts';
-import { createCleaner } from '../../../../../app/services/syncstorage/store/cleaner.ts';
-import { openRecords } from '../../../../../app/services/syncstorage/store/database.ts';
-import { createSqliteStore } from '../../../../../app/services/syncstorage/store/store.ts';
+import { saveCurrentAddress } from '../../../../../app/services/syncstorage/sqlite/addresses.ts';
+import { createCleaner } from '../../../../../app/services/syncstorage/sqlite/cleaner.ts';
+import { openRecords } from '../../../../../app/services/syncstorage/sqlite/database.ts';
+import { createSqliteStore } from '../../../../../app/services/syncstorage/sqlite/store.ts';
 
 export const NODE = 'http://storage.example.org:8000';
 export const SECRET = '0123456789abcdef0123456789abcdef';

@@ -18,15 +18,15 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { pino } from 'pino';
-import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
-import { createSqliteStore } from '../../../app/services/syncstorage/store/store.ts';
-import { findLostLog } from '../../../app/storage/sqlite-damage.ts';
-import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
-import { eventually, until } from '../../../tools/waiting.ts';
-import { tempDir } from '../../support/temp-dir.ts';
-import { NODE, START, serveStore } from '../services/syncstorage/support/storage-service.ts';
-import { accountOf } from './records.ts';
-import { openEmbedded, openEmbeddedReader } from './sql/temporary.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
+import { createSqliteStore } from '../../../../app/services/syncstorage/sqlite/store.ts';
+import { findLostLog } from '../../../../app/storage/sqlite/damage.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { eventually, until } from '../../../../tools/waiting.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+import { NODE, START, serveStore } from '../../services/syncstorage/support/storage-service.ts';
+import { accountOf } from '../records.ts';
+import { openEmbedded, openEmbeddedReader } from '../sql/temporary.ts';
 
 interface Service {
   /** Adds one row to the table. @returns whether that was acknowledged */

@@ -3,10 +3,10 @@
 import { renameSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { flushToDiskSync } from '../platform/files/atomic-file.ts';
-import { describeFileError } from '../platform/files/file-errors.ts';
-import { chownFromRoot, ownerOfFolder } from '../platform/files/file-owner.ts';
-import { INCOMPLETE_SUFFIX, newCopyPath } from './sqlite-rescued-copies.ts';
+import { flushToDiskSync } from '../../platform/files/atomic-file.ts';
+import { describeFileError } from '../../platform/files/file-errors.ts';
+import { chownFromRoot, ownerOfFolder } from '../../platform/files/file-owner.ts';
+import { INCOMPLETE_SUFFIX, newCopyPath } from './rescued-copies.ts';
 
 /** A copy must leave room for the writes of the other database. */
 const SPARE_BYTES = 16_777_216;

@@ -1,8 +1,8 @@
 /** Lets the SQLite store's writes wait for another program's lock, and makes their errors name the file and the fix. */
 
-import { explainWriteError, findSqliteError, isBusyError } from '../../../storage/sqlite-errors.ts';
-import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
-import type { WriteLock } from '../../../storage/sqlite-write-lock.ts';
+import { explainWriteError, findSqliteError, isBusyError } from '../../../storage/sqlite/errors.ts';
+import type { OpenFiles } from '../../../storage/sqlite/open-files.ts';
+import type { WriteLock } from '../../../storage/sqlite/write-lock.ts';
 import type { PasswordHistoryOperations, Task, UserOperations } from '../ports.ts';
 
 interface Dependencies {

@@ -4,7 +4,7 @@
  */
 
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
-import type { WriteLock } from '../../../storage/sqlite-write-lock.ts';
+import type { WriteLock } from '../../../storage/sqlite/write-lock.ts';
 import type { Caller, Target, Task } from '../ports.ts';
 import { areUploadsRevoked, checkUidNotRevoked } from '../rules.ts';
 import type { Leases } from './leases.ts';

@@ -2,9 +2,9 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { type Kysely, sql } from 'kysely';
-import { DatabaseIncomplete } from './completeness.ts';
-import { openSqlite } from './sql/dialect/sqlite.ts';
-import { MIGRATIONS } from './sql/migrate.ts';
+import { DatabaseIncomplete } from '../completeness.ts';
+import { openSqlite } from '../sql/dialect/sqlite.ts';
+import { MIGRATIONS } from '../sql/migrate.ts';
 
 /** A process left over from a killed run may still hold a lock. */
 const BUSY_TIMEOUT_MS = 5000;

@@ -9,7 +9,7 @@ import { fsync, openSync, statSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { Worker } from 'node:worker_threads';
 import type { Log } from '../../../platform/log/log.ts';
-import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
+import type { OpenFiles } from '../../../storage/sqlite/open-files.ts';
 import { WAL_SIZE_LIMIT_BYTES } from './database.ts';
 
 /** The WAL size at which a commit runs a checkpoint. This is SQLite's default of 4 MiB. */

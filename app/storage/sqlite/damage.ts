@@ -3,11 +3,11 @@
 import { rmSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import type { DatabaseSync } from 'node:sqlite';
-import { ignoreMissing } from '../platform/files/file-errors.ts';
-import { StoreUnavailable } from './errors.ts';
-import { observeFailures } from './observe-failures.ts';
-import { isCorruptionError } from './sqlite-errors.ts';
-import { readFileStart } from './sqlite-file-start.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
+import { StoreUnavailable } from '../errors.ts';
+import { observeFailures } from '../observe-failures.ts';
+import { isCorruptionError } from './errors.ts';
+import { readFileStart } from './file-start.ts';
 
 /** @see https://www.sqlite.org/fileformat2.html */
 const DATABASE_MAGIC = Buffer.from('SQLite format 3\0');

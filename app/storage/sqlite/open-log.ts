@@ -8,8 +8,8 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { flushToDiskSync } from '../platform/files/atomic-file.ts';
-import { timeForName } from './sqlite-rescued-copies.ts';
+import { flushToDiskSync } from '../../platform/files/atomic-file.ts';
+import { timeForName } from './rescued-copies.ts';
 
 const HEADER = { bytes: 32, pageSizeAt: 8, saltAt: 16 };
 const FRAME_HEADER_BYTES = 24;

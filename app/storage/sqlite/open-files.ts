@@ -5,12 +5,12 @@
 
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { describeFileError } from '../platform/files/file-errors.ts';
-import type { Log } from '../platform/log/log.ts';
-import { DatabaseUnwritable } from './sqlite-errors.ts';
-import { followOpenLog } from './sqlite-open-log.ts';
-import { checkpoint, clearPath, type Rescue, saveCopy } from './sqlite-rescue.ts';
-import { describePendingCopy, findPendingCopy } from './sqlite-rescued-copies.ts';
+import { describeFileError } from '../../platform/files/file-errors.ts';
+import type { Log } from '../../platform/log/log.ts';
+import { DatabaseUnwritable } from './errors.ts';
+import { followOpenLog } from './open-log.ts';
+import { checkpoint, clearPath, type Rescue, saveCopy } from './rescue.ts';
+import { describePendingCopy, findPendingCopy } from './rescued-copies.ts';
 
 /** An idle service must notice too, because a crash would lose the commits in a deleted log. */
 const CHECK_EVERY_MS = 1000;

@@ -4,7 +4,7 @@
  */
 
 import { type FileHandle, open, stat } from 'node:fs/promises';
-import { ignoreMissing } from '../platform/files/file-errors.ts';
+import { ignoreMissing } from '../../platform/files/file-errors.ts';
 
 /** The files that have been read, by device and inode. Each stays open until it is deleted. */
 const handles = new Map<string, Promise<FileHandle>>();

@@ -6,7 +6,7 @@
 import { closeSync, fdatasync, fdatasyncSync, openSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { promisify } from 'node:util';
-import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
+import type { OpenFiles } from '../../../storage/sqlite/open-files.ts';
 
 export interface Flusher {
   /**

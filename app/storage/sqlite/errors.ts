@@ -1,6 +1,6 @@
 /** Classifies SQLite's errors. The storage service uses it too, so it must not import the query builder. */
 
-import { StoreUnavailable } from './errors.ts';
+import { StoreUnavailable } from '../errors.ts';
 
 const SQLITE_BUSY = 5;
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. Other errors, such as a missing permission, say nothing about the data. */

@@ -4,8 +4,8 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { withTimeout } from '../platform/concurrency/bounded-calls.ts';
-import { findSqliteError, isBusyError } from './sqlite-errors.ts';
+import { withTimeout } from '../../platform/concurrency/bounded-calls.ts';
+import { findSqliteError, isBusyError } from './errors.ts';
 
 /** Even a reader, such as a backup, holds the write lock for an instant if it finds the log's index being updated. */
 const BUSY_TIMEOUT_MS = 25;

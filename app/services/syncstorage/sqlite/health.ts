@@ -3,8 +3,8 @@
 import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { DAMAGE_FIX } from '../../../storage/sqlite-damage.ts';
-import { explainWriteError, findSqliteError, isCorruptionError } from '../../../storage/sqlite-errors.ts';
+import { DAMAGE_FIX } from '../../../storage/sqlite/damage.ts';
+import { explainWriteError, findSqliteError, isCorruptionError } from '../../../storage/sqlite/errors.ts';
 import { LIMITS } from '../limits.ts';
 
 const MIB = 1_048_576;

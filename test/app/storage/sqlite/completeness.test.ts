@@ -4,16 +4,16 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
-import { checkSchemas, writeRecordsMarker } from '../../../app/box/data-folder/data-checks.ts';
-import { type DataFolder, openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
-import { toStartFailure } from '../../../app/box/start-errors.ts';
-import { migrateCommand } from '../../../app/cli/migrate.ts';
-import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
-import { record } from '../../support/cli/backups.ts';
-import { runInProcess } from '../../support/cli/picl-idp.ts';
-import { makeStoppedBox } from '../../support/cli/stopped-box.ts';
-import { tempDir } from '../../support/temp-dir.ts';
-import { openEmbedded } from './sql/temporary.ts';
+import { checkSchemas, writeRecordsMarker } from '../../../../app/box/data-folder/data-checks.ts';
+import { type DataFolder, openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
+import { toStartFailure } from '../../../../app/box/start-errors.ts';
+import { migrateCommand } from '../../../../app/cli/migrate.ts';
+import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
+import { record } from '../../../support/cli/backups.ts';
+import { runInProcess } from '../../../support/cli/picl-idp.ts';
+import { makeStoppedBox } from '../../../support/cli/stopped-box.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+import { openEmbedded } from '../sql/temporary.ts';
 
 let data: DataFolder;
 beforeEach(async () => {

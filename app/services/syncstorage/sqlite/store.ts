@@ -7,8 +7,8 @@
 import type { DatabaseSync } from 'node:sqlite';
 import type { Log } from '../../../platform/log/log.ts';
 import { readUptime, type Uptime } from '../../../platform/time/steady-clock.ts';
-import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite-open-files.ts';
-import { watchWriteLock } from '../../../storage/sqlite-write-lock.ts';
+import { type OpenFiles, watchOpenFiles } from '../../../storage/sqlite/open-files.ts';
+import { watchWriteLock } from '../../../storage/sqlite/write-lock.ts';
 import type { Caller, RecordStore, Task } from '../ports.ts';
 import { checkLease, checkToken } from '../rules.ts';
 import { readAddresses, saveCurrentAddress } from './addresses.ts';

@@ -1,7 +1,7 @@
 /** The operations of the SQLite record store that no client calls: account changes, cleanup and the health check. */
 
-import type { OpenFiles } from '../../../storage/sqlite-open-files.ts';
-import type { WriteLock } from '../../../storage/sqlite-write-lock.ts';
+import type { OpenFiles } from '../../../storage/sqlite/open-files.ts';
+import type { WriteLock } from '../../../storage/sqlite/write-lock.ts';
 import type { AdminOperations } from '../ports.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { NoteDataDeletion } from './data-deletions.ts';
