@@ -6,11 +6,11 @@
 import { join, resolve } from 'node:path';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../box/data-folder/operators-file.ts';
 import { type LocalStorage, readLocalStorage } from '../box/node-secrets/local-storage.ts';
+import { createRemoteWriter } from '../dbwriter-protocol/remote-writer.ts';
+import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../dbwriter-protocol/table.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { type PairSecrets, readJsonSecret, readPairSecrets } from '../platform/settings/secrets.ts';
 import { explain } from '../platform/text/explain.ts';
-import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../storage/commands/table.ts';
-import { createRemoteWriter } from '../storage/remote/writer.ts';
 import type { Endpoint } from './options.ts';
 
 export interface TargetOptions {

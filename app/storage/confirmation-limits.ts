@@ -1,8 +1,8 @@
 /** Limits confirmation reads, which cross regions and which any client can cause by sending an unknown token. */
 
 import { createRateLimit } from '../platform/concurrency/rate-limit.ts';
-import { OPERATOR } from './commands/values.ts';
 import type { Requester } from './ports.ts';
+import { OPERATOR } from './ports.ts';
 
 export interface ConfirmationLimits {
   /** Confirmations per minute, for each client IP address. */

@@ -36,6 +36,9 @@ export interface Requester {
   readonly clientAddress: string;
 }
 
+/** Stands in for the client when an operator acts on an account. */
+export const OPERATOR = { clientAddress: 'operator', userAgent: null, acceptLanguage: null } as const;
+
 /**
  * Identifies an account. The email is the row key, and the uid distinguishes the account from earlier ones with the
  * same email.

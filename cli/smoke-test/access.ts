@@ -2,10 +2,10 @@
 
 import { Agent, buildConnector, type Dispatcher, fetch } from 'undici';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
+import type { NodeWriter, OperatorWriter } from '../../app/dbwriter-protocol/table.ts';
 import { SERVICE_ERRORS } from '../../app/domain/accounts/service-errors.ts';
 import { explain } from '../../app/platform/text/explain.ts';
 import { tryParseJson } from '../../app/platform/text/json-depth.ts';
-import type { NodeWriter, OperatorWriter } from '../../app/storage/commands/table.ts';
 import { accountsUrl, regionalName, tokensUrl } from '../../lib/names.ts';
 import { syncNodesOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

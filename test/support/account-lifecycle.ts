@@ -2,9 +2,9 @@
 
 import { hash } from 'node:crypto';
 import { openKeyBundle } from '../../app/client/onepw.ts';
+import type { CommandOutcome } from '../../app/dbwriter-protocol/table.ts';
 import { normalizeEmail } from '../../app/domain/accounts/email-address.ts';
 import { deriveToken, type TokenKind } from '../../app/domain/accounts/tokens.ts';
-import type { CommandOutcome } from '../../app/storage/commands/table.ts';
 import { totpCode, totpKey } from './authenticator.ts';
 import { CONTEXT, proofOf, type StoreFixture, stretched } from './store-fixture.ts';
 

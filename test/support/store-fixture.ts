@@ -7,6 +7,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
+import { createRemoteWriter } from '../../app/dbwriter-protocol/remote-writer.ts';
+import { type AccountWriter, COMMANDS } from '../../app/dbwriter-protocol/table.ts';
+import type { HawkProof, StretchedPassword } from '../../app/dbwriter-protocol/values.ts';
 import type { SealingKeyring } from '../../app/domain/accounts/sealing.ts';
 import { deriveToken, type TokenKind } from '../../app/domain/accounts/tokens.ts';
 import { stretchPassword } from '../../app/domain/accounts/verifier.ts';
@@ -22,11 +25,8 @@ import { createCommands } from '../../app/services/dbwriter/commands/create-comm
 import { createLimits } from '../../app/services/dbwriter/limits/limits.ts';
 import { createMailQueue, type MailQueue, MailUnavailable } from '../../app/services/dbwriter/mails/queue.ts';
 import { createDbwriterServer, defineCaller } from '../../app/services/dbwriter/server.ts';
-import { type AccountWriter, COMMANDS } from '../../app/storage/commands/table.ts';
-import type { HawkProof, StretchedPassword } from '../../app/storage/commands/values.ts';
 import { openReader, openStore } from '../../app/storage/open.ts';
 import type { AccountReader, AccountStore } from '../../app/storage/ports.ts';
-import { createRemoteWriter } from '../../app/storage/remote/writer.ts';
 import { memoryTmpdir } from '../../tools/rigs/memory-tmpdir.ts';
 
 export const PUBLIC_URL = 'http://accounts.example:9000';

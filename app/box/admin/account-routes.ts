@@ -3,8 +3,8 @@
 import type { FastifyInstance } from 'fastify';
 import { encodeQR } from 'qr';
 import * as z from 'zod';
+import type { OperatorWriter } from '../../dbwriter-protocol/table.ts';
 import type { Log } from '../../platform/log/log.ts';
-import type { OperatorWriter } from '../../storage/commands/table.ts';
 import { describeFailure, describeSuccess, readResetWarning, sendAccountAction } from '../users/account-actions.ts';
 import { ACCOUNT_ACTIONS, type Account, type AccountAction, type ActionResult, type UserPage } from './api.ts';
 import { AdminError, checkEmailAddress, logChange, PAGE_SIZE, pageQuery, parseInput, uid } from './requests.ts';

@@ -3,13 +3,13 @@
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
+import { createRemoteWriter } from '../../dbwriter-protocol/remote-writer.ts';
+import { NODE_COMMANDS, OPERATOR_COMMANDS } from '../../dbwriter-protocol/table.ts';
 import { hkdfSha256 } from '../../platform/crypto/hmac.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
 import { readPairSecrets } from '../../platform/settings/secrets.ts';
 import { readDbwriterConfig } from '../../services/dbwriter/config.ts';
 import { openTransport } from '../../services/dbwriter/mails/transport.ts';
-import { NODE_COMMANDS, OPERATOR_COMMANDS } from '../../storage/commands/table.ts';
-import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import type { MonitoringContext } from '../health/monitoring.ts';
 import { LOOPBACK, trustedProxyCount } from '../network/listening.ts';
 import { storageQuotaOf } from '../plan/built-in-storage.ts';

@@ -2,11 +2,11 @@
 
 import { statfs } from 'node:fs/promises';
 import type { FastifyInstance } from 'fastify';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { outsideRequests } from '../../platform/http/request-id.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { readVersion } from '../../platform/version.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { BackupScheduler } from '../backups/scheduler.ts';
 import type { CheckHealth, CheckResult } from '../health/health.ts';
 import type { HealthCheck, MailStatus, Status, StorageNode } from './api.ts';

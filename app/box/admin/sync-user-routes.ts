@@ -2,9 +2,9 @@
 
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import type { Log } from '../../platform/log/log.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { AllowListUnchanged, setAllowed } from '../users/allow-list.ts';
 import { NotesUnavailable, readNotes, type UserNotes, writeNote } from '../users/notes.ts';
 import { listUserPage, readAccessRules } from '../users/sync-users.ts';

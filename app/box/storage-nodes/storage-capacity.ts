@@ -5,14 +5,14 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createRemoteWriter } from '../../dbwriter-protocol/remote-writer.ts';
+import { NODE_COMMANDS, type NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { ignoreMissing } from '../../platform/files/file-errors.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
 import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { readPairSecrets } from '../../platform/settings/secrets.ts';
-import { NODE_COMMANDS, type NodeWriter } from '../../storage/commands/table.ts';
-import { createRemoteWriter } from '../../storage/remote/writer.ts';
 
 /** Holds the capacity that the setting has set. Without this file, the node's capacity counts as the operator's. */
 const APPLIED_FILE = 'storage-capacity.json';

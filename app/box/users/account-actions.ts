@@ -1,7 +1,7 @@
 /** The operator's actions on a local account, and their results in words. `picl-idp accounts` and the admin page share them. */
 
+import type { OperatorWriter } from '../../dbwriter-protocol/table.ts';
 import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
-import type { OperatorWriter } from '../../storage/commands/table.ts';
 import { describeResetEffect } from './reset-effect.ts';
 
 /** The dbwriter command of each action on an existing account. */

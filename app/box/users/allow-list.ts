@@ -2,12 +2,12 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { thunderbirdUser } from '../../domain/assignments/account-users.ts';
 import type { SignUpPolicy } from '../../domain/assignments/admission.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withFileLock } from '../data-folder/file-lock.ts';
 import { ALLOW_LIST_LOCK, readSignUpPolicy } from '../external-accounts/access-files.ts';
 import { ALLOWED_USERS_FILE, readAccountsHost } from '../external-accounts/external-accounts-files.ts';

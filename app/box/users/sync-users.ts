@@ -1,12 +1,12 @@
 /** Lists the Sync users of a box (the single-host deployment), and whether each may sync. `picl-idp users` and the admin page share this. */
 
 import { join } from 'node:path';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { decideAdmission, type SignUpPolicy } from '../../domain/assignments/admission.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { foldCase } from '../../platform/text/fold-case.ts';
 import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { expectsAllowList, readSignUpPolicy, SIGN_UP_FILE } from '../external-accounts/access-files.ts';
 import { ALLOWED_USERS_FILE, readAccountsHost } from '../external-accounts/external-accounts-files.ts';
 import type { UserNotes } from './notes.ts';

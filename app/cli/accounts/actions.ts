@@ -7,10 +7,10 @@ import {
   readResetWarning,
   sendAccountAction,
 } from '../../box/users/account-actions.ts';
+import type { OperatorWriter } from '../../dbwriter-protocol/table.ts';
 import { askYesNo } from '../../platform/terminal/ask.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
 import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
-import type { OperatorWriter } from '../../storage/commands/table.ts';
 import { type TargetOptions, withDbwriters } from '../dbwriter-target.ts';
 import { formatAccount, formatTime } from './list.ts';
 

@@ -1,9 +1,9 @@
 /** Implements `picl-idp accounts list`, and formats accounts for the terminal. */
 
+import { ACCOUNT_PAGE_SIZE_MAX, type AccountSummary } from '../../dbwriter-protocol/operator-commands.ts';
 import { type Output, progressLine } from '../../platform/terminal/output.ts';
 import { alignedLines } from '../../platform/terminal/table-lines.ts';
 import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
-import { ACCOUNT_PAGE_SIZE_MAX, type AccountSummary } from '../../storage/commands/operator-commands.ts';
 import { type TargetOptions, withDbwriters } from '../dbwriter-target.ts';
 
 interface ListOptions extends TargetOptions {

@@ -1,10 +1,10 @@
 /** `picl-idp nodes drain`: unassigns the users of a storage node at a limited rate. */
 
 import { setTimeout } from 'node:timers/promises';
+import { UNASSIGN_BATCH_MAX } from '../../dbwriter-protocol/node-commands.ts';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { retry } from '../../platform/concurrency/waiting.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../../platform/terminal/output.ts';
-import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';

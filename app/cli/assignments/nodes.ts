@@ -1,11 +1,11 @@
 /** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage storage nodes. */
 
 import { changeNodeSecrets, findNodeCopy } from '../../box/node-secrets/signing-secret-store.ts';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../domain/assignments/signing-secret.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
 import { alignedLines } from '../../platform/terminal/table-lines.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
 import { reloadMessage, secretInstructions } from './secret-instructions.ts';

@@ -1,7 +1,7 @@
 /** Options and output helpers shared by the `nodes` and `users` commands. */
 
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { TargetOptions } from '../dbwriter-target.ts';
 
 export interface ServiceOptions extends TargetOptions {

@@ -6,11 +6,11 @@
 import type { LocalStorage } from '../../box/node-secrets/local-storage.ts';
 import { requestStorageNode } from '../../box/node-secrets/node-request.ts';
 import { readSigningSecret } from '../../box/node-secrets/signing-secret-store.ts';
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { DAY_MS } from '../../platform/durations.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../../platform/terminal/output.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { findLocalStorage, withDbwriters } from '../dbwriter-target.ts';
 import type { ServiceOptions } from './outcomes.ts';
 

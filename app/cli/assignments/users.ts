@@ -3,9 +3,9 @@
  * user id (UID@HOST), which its API calls `email`.
  */
 
+import type { NodeWriter } from '../../dbwriter-protocol/table.ts';
 import { keptUser, parseAccountUser, uidOfUser } from '../../domain/assignments/account-users.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
-import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { ACCOUNT_USER_ID } from './node-address.ts';

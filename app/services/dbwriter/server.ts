@@ -4,6 +4,8 @@
  */
 
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../dbwriter-protocol/session-commands.ts';
+import type { CommandTable, WriterOf } from '../../dbwriter-protocol/table.ts';
 import { logConnectionFailures } from '../../platform/http/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http/http-server.ts';
 import type { Log } from '../../platform/log/log.ts';
@@ -12,8 +14,6 @@ import { metricsOf } from '../../platform/metrics/metrics.ts';
 import { requireSignedCalls } from '../../platform/service-call/verifier.ts';
 import type { PairSecrets } from '../../platform/settings/secrets.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
-import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
-import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import {
   replicaReportSchema,

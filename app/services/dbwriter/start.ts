@@ -4,6 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import { CONFIRM_COMMANDS, createConfirmCommands } from '../../dbwriter-protocol/confirm-commands.ts';
+import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS, OPERATOR_COMMANDS } from '../../dbwriter-protocol/table.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { openMailer } from '../../mail/mailer.ts';
 import { readQueue } from '../../platform/aws/queue-reader.ts';
@@ -11,8 +13,6 @@ import { listeningPort, tlsFiles } from '../../platform/http/http-server.ts';
 import type { Log } from '../../platform/log/log.ts';
 import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import { readPairSecrets } from '../../platform/settings/secrets.ts';
-import { CONFIRM_COMMANDS, createConfirmCommands } from '../../storage/commands/confirm-commands.ts';
-import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS, OPERATOR_COMMANDS } from '../../storage/commands/table.ts';
 import { openJournal } from '../../storage/journal/journal.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
 import { startWriterRole } from '../../storage/mysql/replication/writer-role.ts';

@@ -4,9 +4,9 @@
  */
 
 import * as z from 'zod';
+import type { AssignmentWriter } from '../../dbwriter-protocol/table.ts';
 import { readTopicMessage } from '../../platform/aws/queue-reader.ts';
 import type { Log } from '../../platform/log/log.ts';
-import type { AssignmentWriter } from '../../storage/commands/table.ts';
 
 const uid = z.string().regex(/^[\w-]{1,64}(@[\w.:-]{1,190})?$/);
 const iss = z.string().max(190).optional();

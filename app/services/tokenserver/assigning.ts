@@ -3,11 +3,11 @@
  * dbwriter, the service that writes to the store.
  */
 
+import type { AssignmentWriter } from '../../dbwriter-protocol/table.ts';
 import { isAccountRetired } from '../../domain/assignments/admission.ts';
 import { decideUser, type UserClaims } from '../../domain/assignments/decide-user.ts';
 import type { Count } from '../../platform/metrics/metrics.ts';
 import type { Assignment, AssignmentReader, ServiceUser } from '../../storage/assignment-ports.ts';
-import type { AssignmentWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { Admit } from './admitting.ts';
 import type { VerifiedIdentity } from './proofs/proof.ts';

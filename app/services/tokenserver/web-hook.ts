@@ -4,8 +4,8 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { jwtVerify } from 'jose';
 import type { Dispatcher } from 'undici';
 import * as z from 'zod';
+import type { AssignmentWriter } from '../../dbwriter-protocol/table.ts';
 import { rootAndPrefix } from '../../platform/http/path-prefix.ts';
-import type { AssignmentWriter } from '../../storage/commands/table.ts';
 import { rejectDeepJwt, toJwtError } from './proofs/oauth.ts';
 import { createPublishedKeys } from './proofs/published-keys.ts';
 

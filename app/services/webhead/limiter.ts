@@ -4,13 +4,13 @@
  */
 
 import { LRUCache } from 'lru-cache';
+import type { LimitedAction } from '../../dbwriter-protocol/limit-commands.ts';
+import type { AccountWriter } from '../../dbwriter-protocol/table.ts';
 import { normalizeEmail } from '../../domain/accounts/email-address.ts';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { createSiteResolver, type SiteResolver } from '../../platform/http/client-sites.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { limitedLog } from '../../platform/log/log-limit.ts';
-import type { LimitedAction } from '../../storage/commands/limit-commands.ts';
-import type { AccountWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 
 const BLOCKS_MAX = 10_000;

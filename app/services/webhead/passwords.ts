@@ -1,9 +1,9 @@
 /** Password authentication for routes: looks up the account, hashes the password and maps failures to API errors. */
 
+import type { HashParameters, StretchedPassword } from '../../dbwriter-protocol/values.ts';
 import { normalizeEmail } from '../../domain/accounts/email-address.ts';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { findAccountByAddress } from '../../storage/account-lookup.ts';
-import type { HashParameters, StretchedPassword } from '../../storage/commands/values.ts';
 import type { Requester } from '../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT } from '../../storage/records.ts';
 import type { WebheadService } from './service.ts';

@@ -1,10 +1,10 @@
 /** Extracts the client's IP address, User-Agent and Accept-Language from a request. */
 
 import type { FastifyRequest } from 'fastify';
+import type { RequestContext } from '../../dbwriter-protocol/values.ts';
 import { trimAcceptLanguage } from '../../domain/accounts/accept-language.ts';
 import { clientNetwork } from '../../platform/http/addresses.ts';
 import { clientIp } from '../../platform/http/client-ip.ts';
-import type { RequestContext } from '../../storage/commands/values.ts';
 
 const USER_AGENT_CHARACTERS_MAX = 255;
 const ADDRESS_CHARACTERS_MAX = 64;

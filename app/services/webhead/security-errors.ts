@@ -1,7 +1,7 @@
 /** Maps the rejections of the dbwriter's second factor, recovery key and reset commands to API errors. */
 
+import type { SecurityRejection } from '../../dbwriter-protocol/security-commands.ts';
 import { type ServiceErrorCode, serviceError } from '../../domain/accounts/service-errors.ts';
-import type { SecurityRejection } from '../../storage/commands/security-commands.ts';
 
 const ERRORS: Readonly<Record<string, ServiceErrorCode>> = {
   'invalid-token': 'INVALID_TOKEN',

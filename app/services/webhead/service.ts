@@ -1,9 +1,9 @@
 /** The dependencies of the routes in the webhead, the public HTTP service. */
 
+import type { AccountWriter } from '../../dbwriter-protocol/table.ts';
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import type { OAuthClients } from '../../domain/oauth/clients.ts';
 import type { Log } from '../../platform/log/log.ts';
-import type { AccountWriter } from '../../storage/commands/table.ts';
 import type { AccountReader } from '../../storage/ports.ts';
 import type { KeysignerClient } from '../keysigner/client.ts';
 import type { AccessTokens } from './access-tokens.ts';

@@ -2,9 +2,9 @@
 
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
+import type { AccountWriter } from '../../dbwriter-protocol/table.ts';
+import type { HawkProof, RequestContext } from '../../dbwriter-protocol/values.ts';
 import type { Log } from '../../platform/log/log.ts';
-import type { AccountWriter } from '../../storage/commands/table.ts';
-import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
 import type { AccountRecord, SessionRecord } from '../../storage/records.ts';
 
 const MAX_CONCURRENT_WRITES = 32;

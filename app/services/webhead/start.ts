@@ -1,6 +1,9 @@
 /** Starts the webhead, the public HTTP service for the accounts API and web pages. */
 
 import { randomBytes } from 'node:crypto';
+import { createRemoteWriter } from '../../dbwriter-protocol/remote-writer.ts';
+import { replicaAccountReader } from '../../dbwriter-protocol/replica-readers.ts';
+import { COMMANDS } from '../../dbwriter-protocol/table.ts';
 import { allClients } from '../../domain/oauth/clients.ts';
 import { createGuardedAgent } from '../../platform/http/guarded-agent.ts';
 import { tlsFiles } from '../../platform/http/http-server.ts';
@@ -8,12 +11,9 @@ import type { PortSharing } from '../../platform/http/main-port.ts';
 import type { RunningService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
 import { readPairSecrets } from '../../platform/settings/secrets.ts';
-import { COMMANDS } from '../../storage/commands/table.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
 import { openDbwriters } from '../../storage/mysql/replication/open.ts';
-import { replicaAccountReader } from '../../storage/mysql/replication/readers.ts';
 import { openReader } from '../../storage/open.ts';
-import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createKeysignerClient } from '../keysigner/client.ts';
 import { createAccessTokens } from './access-tokens.ts';

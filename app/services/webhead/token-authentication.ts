@@ -4,6 +4,7 @@
  */
 
 import { LRUCache } from 'lru-cache';
+import type { HawkProof } from '../../dbwriter-protocol/values.ts';
 import type { Hex } from '../../domain/accounts/hex.ts';
 import { openHawkKey, SealBroken, storedTokenId } from '../../domain/accounts/sealing.ts';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
@@ -12,7 +13,6 @@ import type { OAuthClients } from '../../domain/oauth/clients.ts';
 import { type HawkHeader, isHawkHeader, parseHawkHeader, writeHawkHeader } from '../../platform/hawk/header.ts';
 import { hawkMac, portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import { createExpiryCheck } from '../../platform/time/validity-period.ts';
-import type { HawkProof } from '../../storage/commands/values.ts';
 import {
   findSignIn,
   isPending,

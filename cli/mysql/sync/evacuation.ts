@@ -1,9 +1,9 @@
 /** Checks, describes and carries out the move of a lost storage node's users. Its state is in the accounts store. */
 
 import { moveUsers } from '../../../app/cli/assignments/drain.ts';
+import type { NodeWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../app/platform/firefox/password-advice.ts';
-import type { NodeWriter } from '../../../app/storage/commands/table.ts';
 import { servingStore } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { Population } from '../../../regions/traffic.ts';

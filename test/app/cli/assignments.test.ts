@@ -6,6 +6,7 @@ import { addNode, compromiseNode, removeNode } from '../../../app/cli/assignment
 import { resetNode } from '../../../app/cli/assignments/reset.ts';
 import { rotateSecret } from '../../../app/cli/assignments/secrets.ts';
 import { migrateUser, pinUser, showUser } from '../../../app/cli/assignments/users.ts';
+import { NODE_COMMANDS } from '../../../app/dbwriter-protocol/table.ts';
 import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
 import {
   createSigningSecret,
@@ -17,7 +18,6 @@ import { listeningPort } from '../../../app/platform/http/http-server.ts';
 import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
 import { createNodeCommands } from '../../../app/services/dbwriter/assignments/nodes.ts';
 import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
-import { NODE_COMMANDS } from '../../../app/storage/commands/table.ts';
 import { type StorageNode, startStorageNode } from '../../support/storage-node.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { openEmbedded, temporaryFile } from '../storage/sql/temporary.ts';

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { moveUsers } from '../../../app/cli/assignments/drain.ts';
-import type { NodeWriter } from '../../../app/storage/commands/table.ts';
+import type { NodeWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
 type Page = Awaited<ReturnType<NodeWriter['unassignNode']>>;

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { parseExistingNodeUrl, parseNewNodeUrl, parseUserAddress } from '../../../app/cli/assignments/node-address.ts';
 import { readEndpoint } from '../../../app/cli/options.ts';
-import { nodeCommands } from '../../../app/storage/commands/node-commands.ts';
+import { nodeCommands } from '../../../app/dbwriter-protocol/node-commands.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 

@@ -3,10 +3,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from '@jest/globals';
+import { createRemoteWriter } from '../../../app/dbwriter-protocol/remote-writer.ts';
+import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../../app/dbwriter-protocol/table.ts';
 import { createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../app/platform/service-call/caller.ts';
-import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../../app/storage/commands/table.ts';
-import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
 import { until } from '../../../tools/waiting.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { tempDir } from '../../support/temp-dir.ts';

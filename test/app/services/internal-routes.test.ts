@@ -1,17 +1,17 @@
 /** Tests that every route that an internal API registers requires a valid signature, unless it is listed as public. */
 
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
-import { hawkMac, hawkPayloadHash } from '../../../app/platform/hawk/mac.ts';
-import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
-import { type PairSecrets, readPairSecrets } from '../../../app/platform/settings/secrets.ts';
-import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
 import {
   ASSIGNMENT_COMMANDS,
   COMMANDS,
   NODE_COMMANDS,
   OPERATOR_COMMANDS,
-} from '../../../app/storage/commands/table.ts';
+} from '../../../app/dbwriter-protocol/table.ts';
+import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
+import { hawkMac, hawkPayloadHash } from '../../../app/platform/hawk/mac.ts';
+import { writeSecretFile } from '../../../app/platform/settings/secret-file.ts';
+import { type PairSecrets, readPairSecrets } from '../../../app/platform/settings/secrets.ts';
+import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
 import {
   type BoxServices,
   openBoxServices,

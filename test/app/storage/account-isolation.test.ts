@@ -1,7 +1,7 @@
 /** Tests that each operation of an account store reaches only the account, token or device that it names. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { createConfirmCommands } from '../../../app/storage/commands/confirm-commands.ts';
+import { createConfirmCommands } from '../../../app/dbwriter-protocol/confirm-commands.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
 import { EMPTY_STORES, type OpenedStore } from '../../support/stores.ts';

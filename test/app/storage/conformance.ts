@@ -1,9 +1,9 @@
 /** Command-level conformance suite. It runs on every store, both in process and through a dbwriter. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { CommandInput, CommandOutcome } from '../../../app/dbwriter-protocol/table.ts';
 import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
 import { deriveToken } from '../../../app/domain/accounts/tokens.ts';
-import type { CommandInput, CommandOutcome } from '../../../app/storage/commands/table.ts';
 import { liveSession } from '../../../app/storage/live-tokens.ts';
 import { CONTEXT, proofOf, SESSION_IDLE_MS, type StoreFixture, stretched } from '../../support/store-fixture.ts';
 import { emailOf, freshRecords } from './records.ts';

@@ -1,8 +1,8 @@
 /** Conformance suite for device message queues, at the store and command levels. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../app/dbwriter-protocol/session-commands.ts';
 import { DEVICE_COMMANDS_MAX, DEVICE_QUEUE_CHARACTERS_MAX } from '../../../app/storage/account-limits.ts';
-import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../app/storage/commands/session-commands.ts';
 import { CONTEXT, proofOf, type StoreFixture, stretched } from '../../support/store-fixture.ts';
 import { CREATED_AT, emailOf, freshRecords, hexOf } from './records.ts';
 import { racing } from './store-conformance.ts';

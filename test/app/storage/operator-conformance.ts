@@ -1,11 +1,11 @@
 /** Conformance suite for the operator's account commands and the sign-up policy. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { OperatorWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { DAY_MS, HOUR_MS } from '../../../app/platform/durations.ts';
 import { lockAccount } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createCommands } from '../../../app/services/dbwriter/commands/create-commands.ts';
 import { createOperatorCommands } from '../../../app/services/dbwriter/operator/commands.ts';
-import type { OperatorWriter } from '../../../app/storage/commands/table.ts';
 import {
   CONTEXT,
   openStoreFixture,

@@ -1,10 +1,10 @@
 /** Conformance suite for password resets that start with an emailed OTP, tested through the API. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import type { OperatorWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { renderMail } from '../../../app/mail/render.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { createOperatorCommands } from '../../../app/services/dbwriter/operator/commands.ts';
-import type { OperatorWriter } from '../../../app/storage/commands/table.ts';
 import { startLimitedService } from '../../support/account-requests.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../support/secured-user.ts';
 import type { StoreBacking } from '../../support/store-fixture.ts';

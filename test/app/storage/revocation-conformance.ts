@@ -1,10 +1,10 @@
 /** Conformance suite for what revokes all of an account's credentials, and for single-use codes, tested through the API. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import type { OperatorWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { SESSION_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { createCommands } from '../../../app/services/dbwriter/commands/create-commands.ts';
 import { createOperatorCommands } from '../../../app/services/dbwriter/operator/commands.ts';
-import type { OperatorWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { type AccountsService, startAccountsService } from '../../support/accounts-service.ts';
 import { enroll, totpCode } from '../../support/authenticator.ts';

@@ -2,12 +2,12 @@
 
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../../app/box/network/ports.ts';
+import { CONFIRM_COMMANDS } from '../../../app/dbwriter-protocol/confirm-commands.ts';
+import { createRemoteWriter } from '../../../app/dbwriter-protocol/remote-writer.ts';
 import { MINUTE_MS } from '../../../app/platform/durations.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
-import { CONFIRM_COMMANDS } from '../../../app/storage/commands/confirm-commands.ts';
 import { startWriterRole } from '../../../app/storage/mysql/replication/writer-role.ts';
-import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
 import { promote, sequencesAfterPromotion, switchover, type Topology } from '../../../cli/mysql/region/move-writer.ts';
 import { openSelfManaged } from '../../../cli/mysql/region/self-managed.ts';
 import { createLink, type Link } from '../../../tools/mysql/link.ts';

@@ -6,6 +6,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { expect } from '@jest/globals';
 import type { AccountsClient } from '../../../app/client/client.ts';
+import type { OperatorWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { toBase32 } from '../../../app/domain/accounts/base32.ts';
 import { newSecondFactor, withNewBackupCodes } from '../../../app/domain/accounts/totp.ts';
 import type { Mail } from '../../../app/mail/mail.ts';
@@ -18,7 +19,6 @@ import {
   isUncertain,
   type ResetInput,
 } from '../../../app/services/webhead/pages/browser/retries.ts';
-import type { OperatorWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountsService } from '../../support/accounts-service.ts';
 import { totpCode } from '../../support/authenticator.ts';

@@ -1,9 +1,9 @@
 /** Creates accounts for the store benchmarks by calling the dbwriter service directly, bypassing the public API. */
 
+import { createRemoteWriter } from '../../../app/dbwriter-protocol/remote-writer.ts';
+import { COMMANDS } from '../../../app/dbwriter-protocol/table.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { readPairSecrets } from '../../../app/platform/settings/secrets.ts';
-import { COMMANDS } from '../../../app/storage/commands/table.ts';
-import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
 import { type HawkAccount, toHawkAccount } from '../hawk-accounts.ts';
 import { buildCreateAccountInput } from './sign-up.ts';
 

@@ -2,9 +2,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { pino } from 'pino';
+import type { CommandInput } from '../../../app/dbwriter-protocol/table.ts';
 import { createCommands } from '../../../app/services/dbwriter/commands/create-commands.ts';
 import { createLimits } from '../../../app/services/dbwriter/limits/limits.ts';
-import type { CommandInput } from '../../../app/storage/commands/table.ts';
 import type { Store } from '../../../app/storage/open.ts';
 
 const SILENT = pino({ level: 'silent' });

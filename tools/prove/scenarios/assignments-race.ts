@@ -4,9 +4,9 @@
  * Sync key).
  */
 
+import type { AssignmentWriter } from '../../../app/dbwriter-protocol/table.ts';
 import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { createAssignmentCommands } from '../../../app/services/dbwriter/assignments/assign-user.ts';
-import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import type { StoreEnvironment } from '../environment/environment.ts';

@@ -3,10 +3,10 @@
  * concurrency: read the user from all regions, write conditionally, and retry on conflict.
  */
 
+import type { AssignmentWriter } from '../../../dbwriter-protocol/table.ts';
 import { isAccountRetired } from '../../../domain/assignments/admission.ts';
 import { decideUser, type UserClaims } from '../../../domain/assignments/decide-user.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
-import type { AssignmentWriter } from '../../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
 import type { AccountLookup, AccountState } from './accounts.ts';

@@ -1,11 +1,11 @@
 /** The dbwriter commands that operators call to manage storage nodes and their user assignments. */
 
+import { USER_PAGE_SIZE } from '../../../dbwriter-protocol/node-commands.ts';
+import type { NodeWriter } from '../../../dbwriter-protocol/table.ts';
 import { uidOfUser } from '../../../domain/assignments/account-users.ts';
 import { isAccountRetired } from '../../../domain/assignments/admission.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
-import { USER_PAGE_SIZE } from '../../../storage/commands/node-commands.ts';
-import type { NodeWriter } from '../../../storage/commands/table.ts';
 import type { AccountReader } from '../../../storage/ports.ts';
 import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
 import { retryOnConflict } from './assign-user.ts';

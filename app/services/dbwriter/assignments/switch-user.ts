@@ -3,10 +3,10 @@
  * migration.
  */
 
+import type { NodeWriter } from '../../../dbwriter-protocol/table.ts';
 import { keptUser, parseAccountUser } from '../../../domain/assignments/account-users.ts';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
-import type { NodeWriter } from '../../../storage/commands/table.ts';
 import { hasOlderKeys, isLive } from '../../../storage/move-users.ts';
 import type { AccountReader } from '../../../storage/ports.ts';
 

@@ -5,13 +5,13 @@
  * well as the emailed code.
  */
 
+import type { AccountWriter, CommandInput } from '../../../dbwriter-protocol/table.ts';
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
 import { isContested, withSignUpMark } from '../../../domain/accounts/sign-up-marks.ts';
 import { maySignUp } from '../../../domain/accounts/sign-up-policy.ts';
 import { findAccountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
 import type { AccountRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, loginEvents, verifiedEvent } from './account-events.ts';

@@ -1,6 +1,7 @@
 /** Encrypts and decrypts account secrets and emailed codes, and verifies passwords against those secrets. */
 
 import { timingSafeEqual } from 'node:crypto';
+import type { HashParameters, StretchedPassword } from '../../../dbwriter-protocol/values.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import {
   isSealedWithOldKey,
@@ -10,7 +11,6 @@ import {
   sealWithKeyring,
 } from '../../../domain/accounts/sealing.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
-import type { HashParameters, StretchedPassword } from '../../../storage/commands/values.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
 import type { TooManyGuesses } from '../limits/password-limits.ts';

@@ -3,10 +3,10 @@
  * store.
  */
 
+import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
 import type { Mail, NoticeKind, Pairings } from '../../../mail/mail.ts';
 import type { Log } from '../../../platform/log/log.ts';
-import type { RequestContext } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { AccountRecord } from '../../../storage/records.ts';

@@ -1,6 +1,6 @@
 /** Assembles the dbwriter's account commands from the modules in this directory. */
 
-import type { AccountWriter } from '../../../storage/commands/table.ts';
+import type { AccountWriter } from '../../../dbwriter-protocol/table.ts';
 import { createAccountLifecycle } from './account-lifecycle.ts';
 import type { CommandContext } from './context.ts';
 import { createDeviceCommands } from './device-commands.ts';

@@ -1,6 +1,6 @@
 /** The dbwriter commands that queue and deliver messages between an account's devices, such as "send tab". */
 
-import type { AccountWriter } from '../../../storage/commands/table.ts';
+import type { AccountWriter } from '../../../dbwriter-protocol/table.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateSession } from './proofs.ts';
 

@@ -1,8 +1,8 @@
 /** Commands that register, update and remove devices. */
 
+import type { AccountWriter, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import type { DeviceDescription } from '../../../dbwriter-protocol/values.ts';
 import { holderChain, holderOf } from '../../../domain/oauth/holders.ts';
-import type { AccountWriter, CommandOutcome } from '../../../storage/commands/table.ts';
-import type { DeviceDescription } from '../../../storage/commands/values.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';

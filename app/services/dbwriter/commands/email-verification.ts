@@ -1,7 +1,7 @@
 /** Commands that verify an email address and that lock or unlock an account. */
 
+import type { AccountWriter } from '../../../dbwriter-protocol/table.ts';
 import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
-import type { AccountWriter } from '../../../storage/commands/table.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { verifiedEvent } from './account-events.ts';

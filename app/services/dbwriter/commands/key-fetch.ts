@@ -1,9 +1,9 @@
 /** The dbwriter command that exchanges a single-use key fetch token for the account's encrypted keys. */
 
+import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
 import { isExpiredShortLivedSession } from '../../../domain/accounts/short-lived-session.ts';
 import type { SecondFactor } from '../../../domain/accounts/totp.ts';
-import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import { readAccountWithSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { parseKeyFetchToken } from './new-tokens.ts';

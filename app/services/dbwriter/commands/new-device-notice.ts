@@ -1,7 +1,7 @@
 /** Tells a user by email that a new device has signed in to their account. */
 
+import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
-import type { RequestContext } from '../../../storage/commands/values.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
 import { type CommandContext, sendNotice } from './context.ts';
 

@@ -3,6 +3,7 @@
  * is stored.
  */
 
+import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { makeKeyBundle, xorBytes } from '../../../domain/accounts/key-bundle.ts';
 import { FORGOT_CODE_TRIES } from '../../../domain/accounts/lifetimes.ts';
@@ -16,7 +17,6 @@ import {
 import { isShortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { deriveToken, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import type { StoredGrant } from '../../../domain/oauth/authorization-code.ts';
-import type { RequestContext } from '../../../storage/commands/values.ts';
 import type { AccountEvent, AccountRecord, OneTimeTokenRecord, SessionRecord } from '../../../storage/records.ts';
 import { type AccountSecrets, CODE_BYTES } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';

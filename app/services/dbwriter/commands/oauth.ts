@@ -1,5 +1,7 @@
 /** Commands that issue, redeem and revoke OAuth authorization codes and refresh tokens. */
 
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { PAIRING_REASON, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { storedBearerId } from '../../../domain/accounts/tokens.ts';
 import {
@@ -11,8 +13,6 @@ import {
 import { lineageFrom } from '../../../domain/oauth/holders.ts';
 import { isGranted, parseScopes, SESSION_SCOPE } from '../../../domain/oauth/scopes.ts';
 import { createExpiryCheck, type ExpiryCheck } from '../../../platform/time/validity-period.ts';
-import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
-import type { RequestContext } from '../../../storage/commands/values.ts';
 import { type LiveToken, liveCredential, liveOneTimeToken, unlessExpired } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';

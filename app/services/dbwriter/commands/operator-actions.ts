@@ -3,9 +3,9 @@
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { openSecurity, sealSecurity } from '../../../domain/accounts/security.ts';
 import { likelySpellings } from '../../../domain/accounts/spellings.ts';
-import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
+import { OPERATOR } from '../../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
 import { type CommandContext, withNotices } from './context.ts';

@@ -3,12 +3,12 @@
  * `verifyForgotCode` exchanges the two for a reset token, with which `resetAccount` later sets the new password.
  */
 
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../../domain/accounts/lifetimes.ts';
 import { openSecurity, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import {
   type AccountRecord,

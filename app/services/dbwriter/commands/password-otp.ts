@@ -1,6 +1,6 @@
 /** Commands that start a password reset with an emailed OTP. The reset then continues in `password-forgot.ts`. */
 
-import type { AccountWriter } from '../../../storage/commands/table.ts';
+import type { AccountWriter } from '../../../dbwriter-protocol/table.ts';
 import { findForgotToken } from '../../../storage/forgot-token-lookup.ts';
 import { auditAccount } from '../command-audit.ts';
 import { sameCode } from './account-secrets.ts';

@@ -1,9 +1,9 @@
 /** Commands that set a password, either by a change (with the old password) or by a reset (by email). */
 
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { xorBytes } from '../../../domain/accounts/key-bundle.ts';
 import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
-import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import {
   type AccountRecord,
   type DeviceRecord,

@@ -5,6 +5,8 @@
  * commands to be retried.
  */
 
+import type { CommandName } from '../../../dbwriter-protocol/table.ts';
+import type { HawkProof } from '../../../dbwriter-protocol/values.ts';
 import { openHawkKey, SealBroken, storedTokenId } from '../../../domain/accounts/sealing.ts';
 import {
   PAIRING_REASON,
@@ -16,8 +18,6 @@ import { refreshTokenInHeader } from '../../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac } from '../../../platform/hawk/mac.ts';
 import { pathPrefixOf } from '../../../platform/http/path-prefix.ts';
-import type { CommandName } from '../../../storage/commands/table.ts';
-import type { HawkProof } from '../../../storage/commands/values.ts';
 import {
   findSignIn,
   type LiveToken,

@@ -1,6 +1,8 @@
 /** Commands for the recovery key, with which a password reset keeps kB. The key itself never reaches the server. */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import type { SecurityRejection } from '../../../dbwriter-protocol/security-commands.ts';
+import type { AccountWriter } from '../../../dbwriter-protocol/table.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import {
@@ -10,8 +12,6 @@ import {
   type Security,
   usableRecoveryKey,
 } from '../../../domain/accounts/security.ts';
-import type { SecurityRejection } from '../../../storage/commands/security-commands.ts';
-import type { AccountWriter } from '../../../storage/commands/table.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';

@@ -1,5 +1,6 @@
 /** Commands that set up, check and remove two-step authentication. */
 
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { toBase32 } from '../../../domain/accounts/base32.ts';
 import {
   isRecoveryKeyUsed,
@@ -19,7 +20,6 @@ import {
   withNewBackupCodes,
 } from '../../../domain/accounts/totp.ts';
 import { HOUR_MS } from '../../../platform/durations.ts';
-import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import { isPending, type LiveToken, type SignInRecord } from '../../../storage/live-tokens.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { readAccountWithSecrets } from './account-secrets.ts';

@@ -1,5 +1,7 @@
 /** Updates an account's security record by compare-and-set, and enforces the second factor for other commands. */
 
+import type { SecurityRejection } from '../../../dbwriter-protocol/security-commands.ts';
+import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import {
   needsCode,
   openSecurity,
@@ -9,8 +11,6 @@ import {
 } from '../../../domain/accounts/security.ts';
 import type { NoticeKind } from '../../../mail/mail.ts';
 import { MINUTE_MS } from '../../../platform/durations.ts';
-import type { SecurityRejection } from '../../../storage/commands/security-commands.ts';
-import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';

@@ -1,8 +1,8 @@
 /** Assembles the dbwriter's session commands, and implements the two that record activity and sign out. */
 
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
-import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import { isPending, type SignInRecord } from '../../../storage/live-tokens.ts';
 import type { CommandContext } from './context.ts';
 import { fetchKeys } from './key-fetch.ts';

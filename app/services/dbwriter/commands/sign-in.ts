@@ -6,10 +6,10 @@
  * - A pending session, if the account has a second factor. It becomes one of the other two when the user enters a code.
  */
 
+import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
 import { isShortLivedReason, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
-import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
-import type { RequestContext } from '../../../storage/commands/values.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountEvent, AccountRecord, OneTimeTokenRecord } from '../../../storage/records.ts';
 import { loginEvents } from './account-events.ts';

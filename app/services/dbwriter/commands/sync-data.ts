@@ -3,7 +3,7 @@
  * data is on an external storage node.
  */
 
-import type { AccountWriter } from '../../../storage/commands/table.ts';
+import type { AccountWriter } from '../../../dbwriter-protocol/table.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateSession } from './proofs.ts';
 import { authorizePasswordAction } from './security-record.ts';

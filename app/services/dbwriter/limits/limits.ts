@@ -3,11 +3,11 @@
  * are kept in the store, so the limits apply across all processes in a region.
  */
 
+import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { clientNetwork } from '../../../platform/http/addresses.ts';
 import { createSiteResolver } from '../../../platform/http/client-sites.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
 import { type CountersOptions, createCounters } from './counters.ts';

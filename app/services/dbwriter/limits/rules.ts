@@ -1,8 +1,8 @@
 /** Rate limit rules, and the pure functions that update their fixed-window counters. */
 
+import type { LimitedAction } from '../../../dbwriter-protocol/limit-commands.ts';
 import type { Mail } from '../../../mail/mail.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../platform/durations.ts';
-import type { LimitedAction } from '../../../storage/commands/limit-commands.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
 
 export interface LimitRule {

@@ -1,11 +1,11 @@
 /** The dbwriter commands behind `picl-idp accounts`. They need no user credential, so only operators may call them. */
 
+import type { OperatorWriter } from '../../../dbwriter-protocol/table.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
 import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { OperatorWriter } from '../../../storage/commands/table.ts';
-import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
+import { OPERATOR } from '../../../storage/ports.ts';
 import { isInvited, type SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, verificationEvents } from '../commands/account-events.ts';

@@ -3,7 +3,7 @@
 import { TOKEN_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
 import { resetLink } from '../../../mail/render.ts';
 import { DAY_MS } from '../../../platform/durations.ts';
-import { OPERATOR } from '../../../storage/commands/values.ts';
+import { OPERATOR } from '../../../storage/ports.ts';
 import { type AccountRecord, INVITED_PASSWORD, isInvited } from '../../../storage/records.ts';
 import { verifiedEvent } from '../commands/account-events.ts';
 import { newAccount } from '../commands/account-lifecycle.ts';

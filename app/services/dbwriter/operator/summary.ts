@@ -1,10 +1,10 @@
 /** Describes accounts for operators, without any of their secrets. */
 
+import type { AccountSummary } from '../../../dbwriter-protocol/operator-commands.ts';
 import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import { forEachConcurrent } from '../../../platform/concurrency/for-each-concurrent.ts';
-import type { AccountSummary } from '../../../storage/commands/operator-commands.ts';
-import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
+import { OPERATOR } from '../../../storage/ports.ts';
 import {
   type AccountRecord,
   FORCED_RESET_SALT,

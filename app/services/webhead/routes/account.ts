@@ -1,13 +1,13 @@
 /** Routes that create, find and delete accounts. */
 
 import * as z from 'zod';
+import type { DeviceDescription } from '../../../dbwriter-protocol/values.ts';
 import { isNewEmailAddress, normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken } from '../../../domain/accounts/tokens.ts';
 import { isGranted } from '../../../domain/oauth/scopes.ts';
 import { findAccountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { DeviceDescription } from '../../../storage/commands/values.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import { devicesToNotify, notifyDevices } from '../device-notices.ts';
 import { hashNewPassword, PASSWORD_ERRORS, withPassword } from '../passwords.ts';

@@ -1,11 +1,11 @@
 /** Routes for sending commands between devices, such as Send Tab. */
 
 import * as z from 'zod';
+import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../dbwriter-protocol/session-commands.ts';
 import { DEVICE_COMMAND_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { userKeyed } from '../../../platform/settings/user-keyed.ts';
 import { DEVICE_COMMANDS_MAX } from '../../../storage/account-limits.ts';
-import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../../storage/commands/session-commands.ts';
 import { liveDevices } from '../device-notices.ts';
 import { defineRoute, emptyResponse, invalidParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';

@@ -1,6 +1,7 @@
 /** The OAuth token endpoint. It accepts an authorization code, a refresh token or a session. */
 
 import * as z from 'zod';
+import type { HawkProof, RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import {
@@ -15,7 +16,6 @@ import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../
 import { requestedScope } from '../../../domain/oauth/clients.ts';
 import { parseScopes, SYNC_SCOPE, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
 import type { ValidityPeriod } from '../../../platform/time/validity-period.ts';
-import type { HawkProof, RequestContext } from '../../../storage/commands/values.ts';
 import { type LiveToken, liveOneTimeToken, liveRefreshToken } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
 import { defineRoute, type Route } from '../route.ts';

@@ -1,12 +1,12 @@
 /** Routes that change a password, or reset a forgotten one. */
 
 import * as z from 'zod';
+import type { CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { ttlSeconds } from '../../../domain/accounts/lifetimes.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { CommandOutcome } from '../../../storage/commands/table.ts';
 import { devicesToNotify, notifyDevices } from '../device-notices.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
 import { hashNewPassword, PASSWORD_ERRORS, withPassword } from '../passwords.ts';

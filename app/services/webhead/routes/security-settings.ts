@@ -2,7 +2,7 @@
 
 import { encodeQR } from 'qr';
 import * as z from 'zod';
-import type { HawkProof, RequestContext } from '../../../storage/commands/values.ts';
+import type { HawkProof, RequestContext } from '../../../dbwriter-protocol/values.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import { accepted } from '../security-errors.ts';

@@ -1,8 +1,8 @@
 /** The webhead's client for the stretcher, a dedicated password hashing process. */
 
 import { connect, type Socket } from 'node:net';
+import type { StretchedPassword } from '../../../dbwriter-protocol/values.ts';
 import { stretchPassword, type VerifierVersion } from '../../../domain/accounts/verifier.ts';
-import type { StretchedPassword } from '../../../storage/commands/values.ts';
 import { readMessages, stretcherResponse, writeMessage } from './wire.ts';
 
 /** A hash was refused or abandoned: the queue is full, the stretcher is down or slow, or the client disconnected. */

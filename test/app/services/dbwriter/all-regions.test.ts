@@ -5,9 +5,9 @@ import { createOperatorCommands } from '../../../../app/services/dbwriter/operat
 import type { CassandraClient, Row } from '../../../../app/storage/cassandra/client.ts';
 import { RETURNING_PREFIX, SELECT_FENCES } from '../../../../app/storage/cassandra/fences.ts';
 import { replicateAccount } from '../../../../app/storage/cassandra/replicate-account.ts';
-import { OPERATOR } from '../../../../app/storage/commands/values.ts';
 import { limitConfirmations } from '../../../../app/storage/confirmation-limits.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
+import { OPERATOR } from '../../../../app/storage/ports.ts';
 import { catchUpAccounts } from '../../../../cli/cassandra/region/catch-up.ts';
 import { openStoreFixture } from '../../../support/store-fixture.ts';
 import { backingOver, memoryCluster } from '../../storage/cassandra/test-store.ts';

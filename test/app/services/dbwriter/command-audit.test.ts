@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { COMMANDS } from '../../../../app/storage/commands/table.ts';
+import { COMMANDS } from '../../../../app/dbwriter-protocol/table.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { bearer } from '../../../support/bearer-fetch.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';

@@ -1,10 +1,10 @@
 /** Tests which credentials each command accepts when no webhead has checked them first. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { CommandName } from '../../../../app/dbwriter-protocol/table.ts';
 import { newSecondFactor } from '../../../../app/domain/accounts/totp.ts';
 import { ANDROID_ID, SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createCommands } from '../../../../app/services/dbwriter/commands/create-commands.ts';
-import type { CommandName } from '../../../../app/storage/commands/table.ts';
 import { type CredentialChanges, type CredentialKind, seedUser } from '../../../support/seeded-user.ts';
 import {
   CONTEXT,

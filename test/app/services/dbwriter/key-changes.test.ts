@@ -1,9 +1,9 @@
 /** Tests that the limit on key changes stops a flood, and keeps no real user out. */
 
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import type { AssignmentWriter } from '../../../../app/dbwriter-protocol/table.ts';
 import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
-import type { AssignmentWriter } from '../../../../app/storage/commands/table.ts';
 import { EMPTY_STORES, findUser, type OpenedStore } from '../../../support/stores.ts';
 
 jest.setTimeout(60_000);

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import type { LimitedAction } from '../../../../app/dbwriter-protocol/limit-commands.ts';
 import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import { type CountersOptions, createCounters } from '../../../../app/services/dbwriter/limits/counters.ts';
 import { createLimits, type Limits } from '../../../../app/services/dbwriter/limits/limits.ts';
@@ -12,7 +13,6 @@ import {
   countHit,
   STATUS_RULE,
 } from '../../../../app/services/dbwriter/limits/rules.ts';
-import type { LimitedAction } from '../../../../app/storage/commands/limit-commands.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { LimitRecord } from '../../../../app/storage/records.ts';
 import { openStoreFixture, type StoreFixture } from '../../../support/store-fixture.ts';

@@ -2,8 +2,8 @@
 
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import type { CommandInput } from '../../../../app/dbwriter-protocol/table.ts';
 import { ANDROID_ID, IOS_ID, SESSION_SCOPE, SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
-import type { CommandInput } from '../../../../app/storage/commands/table.ts';
 import { type SeededCredential, type SeededUser, seedUser } from '../../../support/seeded-user.ts';
 import { CONTEXT, openStoreFixture, SESSION_IDLE_MS, type StoreFixture } from '../../../support/store-fixture.ts';
 

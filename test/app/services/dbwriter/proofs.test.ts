@@ -3,12 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { type AccountWriter, COMMANDS, type CommandInput } from '../../../../app/dbwriter-protocol/table.ts';
 import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
 import { handleBounce } from '../../../../app/services/dbwriter/bounces.ts';
 import { checkPassword } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createDbwriterServer, defineCaller } from '../../../../app/services/dbwriter/server.ts';
-import { type AccountWriter, COMMANDS, type CommandInput } from '../../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import {
   CONTEXT,

@@ -1,8 +1,8 @@
 /** Tests the webhead's block cache and its fail-open behavior. */
 
 import { expect, test } from '@jest/globals';
+import type { CommandInput, CommandOutcome } from '../../../../app/dbwriter-protocol/table.ts';
 import { createLimiter } from '../../../../app/services/webhead/limiter.ts';
-import type { CommandInput, CommandOutcome } from '../../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 

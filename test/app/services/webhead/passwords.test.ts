@@ -1,9 +1,9 @@
 /** Tests the retry when an account's salt changes during password hashing. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import type { CommandOutcome } from '../../../../app/dbwriter-protocol/table.ts';
 import { withPassword } from '../../../../app/services/webhead/passwords.ts';
 import type { WebheadService } from '../../../../app/services/webhead/service.ts';
-import type { CommandOutcome } from '../../../../app/storage/commands/table.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { CONTEXT, stretched } from '../../../support/store-fixture.ts';
 

@@ -1,8 +1,8 @@
 /** Tests sign-ups in a region to which an existing account has not yet replicated. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { CommandInput } from '../../../../app/dbwriter-protocol/table.ts';
 import { MINUTE_MS } from '../../../../app/platform/durations.ts';
-import type { CommandInput } from '../../../../app/storage/commands/table.ts';
 import { type RecordingClient, recordingClient } from '../../../support/recording-client.ts';
 import { CONTEXT, openStoreFixture, type StoreFixture, stretched } from '../../../support/store-fixture.ts';
 import { laggingClient } from './faulty-client.ts';

@@ -3,10 +3,10 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from '@jest/globals';
 import { withDbwriters } from '../../../../app/cli/dbwriter-target.ts';
+import { NODE_COMMANDS } from '../../../../app/dbwriter-protocol/table.ts';
 import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createNodeCommands } from '../../../../app/services/dbwriter/assignments/nodes.ts';
 import { createDbwriterServer, defineCaller } from '../../../../app/services/dbwriter/server.ts';
-import { NODE_COMMANDS } from '../../../../app/storage/commands/table.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import { type EvacuationEnds, evacuate, planEvacuation } from '../../../../cli/mysql/sync/evacuation.ts';
 import { fixtureEnvironment } from '../../../fixtures/environments.ts';

@@ -6,7 +6,7 @@
  */
 
 import * as z from 'zod';
-import type { AccountReader } from '../ports.ts';
+import type { AccountReader } from '../storage/ports.ts';
 import type { WriterOf } from './table.ts';
 import { outcomeSchema } from './values.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { REFUSALS } from '../../domain/assignments/decide-user.ts';
+import { REFUSALS } from '../domain/assignments/decide-user.ts';
 import { outcomeSchema } from './values.ts';
 
 /** An integer of up to 63 bits. It is sent as a string, because JSON parsers would round it. */

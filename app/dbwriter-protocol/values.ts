@@ -62,9 +62,6 @@ export const requestContext = z.strictObject({
 });
 export type RequestContext = z.infer<typeof requestContext>;
 
-/** Stands in for the client when an operator acts on an account. */
-export const OPERATOR: RequestContext = { clientAddress: 'operator', userAgent: null, acceptLanguage: null };
-
 /** The input of a command that acts on a password. With a second factor, it also needs the `proof` of a session. */
 export const passwordAction = {
   input: z.strictObject({ ...passwordInput, proof: hawkProof.optional(), request: requestContext }),

@@ -1,13 +1,13 @@
 /** Wraps the readers of a replica, so that they confirm missing rows at the writer and serve no known stale data. */
 
-import type { AssignmentReader } from '../../assignment-ports.ts';
-import { CONFIRM_COMMANDS, type Lookup } from '../../commands/confirm-commands.ts';
-import { type ConfirmationLimits, limitConfirmations } from '../../confirmation-limits.ts';
-import { StoreUnavailable } from '../../errors.ts';
-import type { AccountReader, Requester } from '../../ports.ts';
-import { createRemoteWriter } from '../../remote/writer.ts';
-import type { Replica } from './replica.ts';
-import type { CommandCaller } from './routing-caller.ts';
+import type { AssignmentReader } from '../storage/assignment-ports.ts';
+import { type ConfirmationLimits, limitConfirmations } from '../storage/confirmation-limits.ts';
+import { StoreUnavailable } from '../storage/errors.ts';
+import type { Replica } from '../storage/mysql/replication/replica.ts';
+import type { CommandCaller } from '../storage/mysql/replication/routing-caller.ts';
+import type { AccountReader, Requester } from '../storage/ports.ts';
+import { CONFIRM_COMMANDS, type Lookup } from './confirm-commands.ts';
+import { createRemoteWriter } from './remote-writer.ts';
 
 const BEHIND = 'the MySQL replica is behind';
 

@@ -3,7 +3,7 @@
  * same effect and outcome as running it once.
  */
 
-import type { ASSIGNMENT_COMMANDS, CommandInput, CommandName } from '../commands/table.ts';
+import type { ASSIGNMENT_COMMANDS, CommandInput, CommandName } from './table.ts';
 
 /**
  * A retried command passes authentication again, because dbwriters do not check the nonce of the client's Hawk

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { codeGrant } from '../../domain/oauth/authorization-code.ts';
+import { codeGrant } from '../domain/oauth/authorization-code.ts';
 import { hawkProof, hexBytes, outcomeSchema, requestContext, token, uid } from './values.ts';
 
 export const oauthCommands = {

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { DEVICE_COMMANDS_MAX } from '../account-limits.ts';
+import { DEVICE_COMMANDS_MAX } from '../storage/account-limits.ts';
 import {
   deviceDescription,
   hawkProof,

@@ -2,16 +2,16 @@
 
 import { createServer } from 'node:net';
 import { expect, test } from '@jest/globals';
+import { createRemoteWriter } from '../../../app/dbwriter-protocol/remote-writer.ts';
+import { COMMANDS } from '../../../app/dbwriter-protocol/table.ts';
 import {
   createServiceCaller,
   type ServiceCaller,
   type ServiceResponse,
-} from '../../../../app/platform/service-call/caller.ts';
-import { COMMANDS } from '../../../../app/storage/commands/table.ts';
-import { StoreUnavailable } from '../../../../app/storage/errors.ts';
-import { createRemoteWriter } from '../../../../app/storage/remote/writer.ts';
-import { CONTEXT, stretched } from '../../../support/store-fixture.ts';
-import { startResetter } from '../../../support/zones.ts';
+} from '../../../app/platform/service-call/caller.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
+import { CONTEXT, stretched } from '../../support/store-fixture.ts';
+import { startResetter } from '../../support/zones.ts';
 
 const VERIFY = { uid: '00'.repeat(16), code: '00'.repeat(16), request: CONTEXT };
 const SECRETS = { current: { id: 'webhead-1', key: 'ab'.repeat(32) } };

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { userKeyed } from '../../platform/settings/user-keyed.ts';
+import { userKeyed } from '../platform/settings/user-keyed.ts';
 import { hawkProof, outcomeSchema, passwordAction, passwordRejections, requestContext } from './values.ts';
 
 /** Some or all of the data is on an external storage node. */

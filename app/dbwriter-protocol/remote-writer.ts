@@ -3,11 +3,11 @@
  * receive their outcomes.
  */
 
-import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../../platform/service-call/caller.ts';
-import type { CommandTable, WriterOf } from '../commands/table.ts';
-import { StoreUnavailable } from '../errors.ts';
-import { NOT_WRITER } from '../mysql/replication/protocol.ts';
+import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../platform/service-call/caller.ts';
+import { StoreUnavailable } from '../storage/errors.ts';
+import { NOT_WRITER } from '../storage/mysql/replication/protocol.ts';
 import { isIdempotent } from './idempotent.ts';
+import type { CommandTable, WriterOf } from './table.ts';
 
 /** What the dbwriter lists among the `faults` of a 400 response if the input has a field that it does not know. */
 const UNKNOWN_FIELD_ERROR = 'body: unrecognized_keys';
