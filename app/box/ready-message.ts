@@ -9,7 +9,7 @@ import { isLoopbackUrl } from '../platform/http/addresses.ts';
 import { logsFolder } from '../platform/log/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log/log-segments.ts';
 import type { Admin } from './admin/start.ts';
-import type { BackupNotice } from './backups/status.ts';
+import type { BackupNotice } from './backup/schedule/status.ts';
 import { signUpPolicyOf } from './external-accounts/external-accounts.ts';
 import { tokenServerPreference } from './external-accounts/firefox-preferences.ts';
 import type { BoxConfig } from './options/config.ts';

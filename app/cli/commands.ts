@@ -5,7 +5,7 @@ import { accountsCommand } from './accounts/command.ts';
 import { adminCommand } from './admin.ts';
 import { assertionsCommand } from './assertions.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from './assignments/commands.ts';
-import { backupCommand, restoreCommand } from './backup/command.ts';
+import { backupCommand, restoreCommand } from './backup.ts';
 import { firefoxCommand } from './firefox/command.ts';
 import { migrateCommand } from './migrate.ts';
 import { startCommand } from './start.ts';

@@ -1,6 +1,6 @@
 /** Implements `picl-idp backups restore`, which lists a box's backups, or runs `picl-idp restore` on its instance. */
 
-import { ACCOUNTS_NOT_KEPT } from '../../app/box/archive/manifest.ts';
+import { ACCOUNTS_NOT_KEPT } from '../../app/box/backup/archive/manifest.ts';
 import type { Output } from '../../app/platform/terminal/output.ts';
 import { tableLines } from '../../app/platform/terminal/table-lines.ts';
 import { secondAccount } from '../../lib/backup/names.ts';

@@ -13,10 +13,10 @@ const TestSequencer = testSequencer as unknown as typeof testSequencer.default;
 const LONGEST = [
   'test/cli/deploy/prod.system.test.ts',
   'test/cli/deploy/box.system.test.ts',
-  'test/app/cli/backup/backup.system.test.ts',
+  'test/app/box/backup/backup.system.test.ts',
   'test/e2e/pages/states.system.test.ts',
   'test/releases/data.system.test.ts',
-  'test/app/box/backups/backups.system.test.ts',
+  'test/app/box/backup/schedule/backups.system.test.ts',
   'test/e2e/firefox/journey.system.test.ts',
   'test/tools/bench/rows.system.test.ts',
   'test/cli/synth.system.test.ts',

@@ -1,6 +1,6 @@
 /** The JSON that the admin page and its server exchange. Times are ms since the epoch. It runs in browsers too. */
 
-import type { BackupList, BackupStatus } from '../backups/status.ts';
+import type { BackupList, BackupStatus } from '../backup/schedule/status.ts';
 
 /** The button of each action on a local account. */
 export const ACCOUNT_ACTIONS = {

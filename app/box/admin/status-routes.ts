@@ -7,7 +7,7 @@ import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { outsideRequests } from '../../platform/http/request-id.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { readVersion } from '../../platform/version.ts';
-import type { BackupScheduler } from '../backups/scheduler.ts';
+import type { BackupScheduler } from '../backup/schedule/scheduler.ts';
 import type { CheckHealth, CheckResult } from '../health/health.ts';
 import type { HealthCheck, MailStatus, Status, StorageNode } from './api.ts';
 import { listReplacedFolders } from './replaced-folders.ts';

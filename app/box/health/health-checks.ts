@@ -10,7 +10,7 @@ import { findHungProcesses } from '../../platform/process/hung-processes.ts';
 import { missingKeyId, readKeyring } from '../../services/dbwriter/keyring.ts';
 import { findFileDamage } from '../../storage/sqlite/damage.ts';
 import { describePendingCopy, findPendingCopy } from '../../storage/sqlite/rescued-copies.ts';
-import { measureFreeSpace } from '../archive/disk.ts';
+import { measureFreeSpace } from '../backup/archive/disk.ts';
 import { checkAccess } from '../data-folder/data-checks.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
 import { findSecretProblems } from '../data-folder/folder-secrets.ts';

@@ -1,7 +1,7 @@
 /** Sets up the health checks and the metrics endpoint of a box (the single-host deployment). */
 
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
-import type { BackupScheduler } from '../backups/scheduler.ts';
+import type { BackupScheduler } from '../backup/schedule/scheduler.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
 import type { Output } from '../logs/output.ts';
 import type { BoxCertificate } from '../network/certificate.ts';

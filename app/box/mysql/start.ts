@@ -14,7 +14,7 @@ import { migrateMysql } from '../../storage/mysql/migrate.ts';
 import { MysqlUnsupported } from '../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../storage/sql/migrate.ts';
 import type { Database } from '../../storage/sql/schema.ts';
-import { pendingSqliteMigrations } from '../backups/pending-migrations.ts';
+import { pendingSqliteMigrations } from '../backup/schedule/pending-migrations.ts';
 import {
   evidenceOfUse,
   type FolderContents,

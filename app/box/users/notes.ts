@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { ignoreMissing } from '../../platform/files/file-errors.ts';
 import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { decodeText, parseUserJson } from '../../platform/settings/user-json.ts';
-import { sizeLimitFor } from '../archive/manifest.ts';
+import { sizeLimitFor } from '../backup/archive/manifest.ts';
 import { withFileLock } from '../data-folder/file-lock.ts';
 
 /** Every release backs up and restores the files in `secrets`, and rejects an archive with a new file elsewhere. */

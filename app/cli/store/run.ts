@@ -3,13 +3,13 @@
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { KEYRING } from '../../box/backup/contents/secret-files.ts';
 import { MYSQL_STORE_FILE, openDataFolder } from '../../box/data-folder/data-folder.ts';
 import { adoptDatabase } from '../../box/mysql/ownership.ts';
 import { trackNewFiles } from '../../platform/files/file-owner.ts';
 import { type Output, progressLine } from '../../platform/terminal/output.ts';
 import { readKeyring } from '../../services/dbwriter/keyring.ts';
 import { logInToMysql } from '../../storage/mysql/connection-file.ts';
-import { KEYRING } from '../backup/secret-files.ts';
 import { defaultDataFolder, type Endpoint } from '../options.ts';
 import * as identities from './identity.ts';
 import { moveStore, undoMove } from './move.ts';

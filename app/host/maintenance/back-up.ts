@@ -1,6 +1,6 @@
 /** The daily backup of a box on AWS. */
 
-import { backUp } from '../../cli/backup/backing-up.ts';
+import { backUp } from '../../box/backup/create/back-up.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { BOX_METRICS, type MaintenanceConfig } from './config.ts';
 import { putMetrics } from './metrics.ts';

@@ -43,7 +43,7 @@ const OTHER_ACTIONS = [
 /** Calls that only an administrator makes, by file. docs/aws/access-control.md lists these tasks. */
 const ADMINISTRATOR_CALLS: Readonly<Record<string, readonly string[]>> = {
   // A box makes these calls with its own role.
-  'app/cli/backup/s3.ts': ['s3:*Upload*'],
+  'app/box/backup/archive/s3.ts': ['s3:*Upload*'],
   'cli/account-setup/iam.ts': ['iam:CreatePolicy*', 'iam:*PolicyVersion', 'iam:ListPolicyVersions'],
   'cli/destroy/': ['*'],
   'cli/doctor/linked-roles.ts': ['iam:CreateServiceLinkedRole'],

@@ -10,7 +10,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { openS3Object, uploadToS3 } from '../../../app/cli/backup/s3.ts';
+import { openS3Object, uploadToS3 } from '../../../app/box/backup/archive/s3.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { type BoxRestoreOptions, listOrRestoreBox } from '../../../cli/backups/box.ts';
 import { listBoxBackups } from '../../../cli/backups/box-bucket.ts';

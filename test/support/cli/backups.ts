@@ -1,9 +1,9 @@
 /** Runs `picl-idp backup` and `restore` in process, and provides sample Sync records. */
 
-import { backupCommand, restoreCommand } from '../../../app/cli/backup/command.ts';
-import { immutableUri } from '../../../app/cli/backup/databases.ts';
-import { applyRecordsPlan, planRecords, type RecordsRestore } from '../../../app/cli/backup/records.ts';
-import type { UserPlan } from '../../../app/cli/backup/user-plan.ts';
+import { immutableUri } from '../../../app/box/backup/contents/databases.ts';
+import { applyRecordsPlan, planRecords, type RecordsRestore } from '../../../app/box/backup/restore/records.ts';
+import type { UserPlan } from '../../../app/box/backup/restore/user-plan.ts';
+import { backupCommand, restoreCommand } from '../../../app/cli/backup.ts';
 import { runInProcess } from './picl-idp.ts';
 import type { StoppedBox } from './stopped-box.ts';
 

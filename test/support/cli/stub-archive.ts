@@ -2,8 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import type { BackupManifest } from '../../../app/box/archive/manifest.ts';
-import { TAR_END, tarHeader, tarPadding } from '../../../app/box/archive/tar.ts';
+import type { BackupManifest } from '../../../app/box/backup/archive/manifest.ts';
+import { TAR_END, tarHeader, tarPadding } from '../../../app/box/backup/archive/tar.ts';
 
 export const backupId = (number: number): string => String(number).padStart(32, '0');
 

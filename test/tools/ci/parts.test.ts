@@ -61,7 +61,7 @@ describe('the parts', () => {
 
   test.each([
     'test/e2e/container/container.system.test.ts',
-    'test/app/box/backups/backups.system.test.ts',
+    'test/app/box/backup/schedule/backups.system.test.ts',
     'test/e2e/pages/admin.system.test.ts',
     'test/e2e/firefox/admin.system.test.ts',
     'test/app/storage/cassandra/races.ring.test.ts',

@@ -95,8 +95,8 @@ describe('the globs', () => {
   test.each([
     ['lib/stacks/data-stack.ts', 'test/cli/synth.system.test.ts'],
     ['regions/prod.ts', 'test/cli/deploy/refusals.system.test.ts'],
-    ['app/cli/backup/mysql.ts', 'test/app/box/mysql.system.test.ts'],
-    ['app/cli/backup/s3.ts', 'test/cli/backups/box.system.test.ts'],
+    ['app/box/backup/contents/mysql.ts', 'test/app/box/mysql.system.test.ts'],
+    ['app/box/backup/archive/s3.ts', 'test/cli/backups/box.system.test.ts'],
     ['cli/project/git.ts', 'test/e2e/container/container.system.test.ts'],
     ['app/cassandra/node/main.ts', 'test/e2e/first-boot/cassandra-arguments.ring.test.ts'],
   ])('select, for %s, the part of %s', (source, testPath) => {

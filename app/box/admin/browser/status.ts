@@ -2,7 +2,7 @@
 
 import { element, field, onSubmit, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
 import { formatSize, formatTime } from '../../../services/webhead/pages/browser/formats.ts';
-import type { BackupList, BackupNotice, BackupStatus, ListedBackup } from '../../backups/status.ts';
+import type { BackupList, BackupNotice, BackupStatus, ListedBackup } from '../../backup/schedule/status.ts';
 import type { ActionResult, HealthCheck, MailStatus, ReplacedFolder, Status, StorageNode } from '../api.ts';
 import { call } from './client.ts';
 import { create, createUsage } from './elements.ts';

@@ -1,0 +1,73 @@
+/** Checks and recovers SQLite databases for `picl-idp backup` and `restore`. */
+
+import { existsSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { pathToFileURL } from 'node:url';
+import { findLostLog, lockExclusively } from '../../../storage/sqlite/damage.ts';
+import { isBusyError, isCorruptionError } from '../../../storage/sqlite/errors.ts';
+import { quoteUntrusted } from '../archive/manifest.ts';
+
+/** SQLite's busy timeout. A service process that is still shutting down may hold a lock. */
+const BUSY_TIMEOUT_MS = 5000;
+
+/**
+ * Returns a URI with which SQLite opens the file as immutable, without creating `-wal` and `-shm` files.
+ * Use this only for a private copy that has no open connection. SQLite ignores the write-ahead log of an immutable
+ * file, so it would miss commits in the data folder's databases.
+ */
+export function immutableUri(file: string): string {
+  return `${pathToFileURL(file).href}?immutable=1`;
+}
+
+/**
+ * Runs SQLite's integrity check, which also compares indexes with their tables.
+ * @returns the first problem, or undefined if the database is intact
+ */
+export function findCorruption(file: string): string | undefined {
+  try {
+    using database = new DatabaseSync(file, { readOnly: true });
+    const result = String(database.prepare('PRAGMA integrity_check(1)').get()?.['integrity_check']);
+    return result === 'ok' ? undefined : quoteUntrusted(result.replace(/^\*\*\*.*\n/, ''));
+  } catch (error) {
+    if (isCorruptionError(error)) return quoteUntrusted((error as Error).message);
+    throw new Error(`${file} cannot be read`, { cause: error });
+  }
+}
+
+/**
+ * Whether a database exists, has all its commits and passes the integrity check. A database that has lost its
+ * write-ahead log is not opened, because that would destroy the evidence.
+ * @throws Error if the file cannot be read
+ */
+export async function isIntact(file: string): Promise<boolean> {
+  return existsSync(file) && (await findLostLog(file)) === undefined && findCorruption(file) === undefined;
+}
+
+/**
+ * Whether a database has all the named tables and no views. A backup is untrusted input, and a query on a crafted view
+ * could run forever.
+ */
+export function hasTablesAndNoViews(file: string, names: readonly string[]): boolean {
+  using database = new DatabaseSync(file, { readOnly: true });
+  const schemaEntries = database.prepare("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all();
+  return (
+    schemaEntries.every(({ type }) => type === 'table') &&
+    names.every((tableName) => schemaEntries.some(({ name }) => name === tableName))
+  );
+}
+
+/**
+ * Checkpoints a write-ahead log left by an unclean shutdown. SQLite does this when the only connection closes.
+ * Corruption errors are ignored, because a restore must be able to replace a corrupt database.
+ * @throws Error if another process has the database open, such as a backup or an orphaned storage service
+ */
+export async function checkpointDatabase(file: string): Promise<void> {
+  if (!existsSync(file) || (await findLostLog(file)) !== undefined) return;
+  try {
+    using database = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS });
+    lockExclusively(database);
+  } catch (cause) {
+    if (isBusyError(cause)) throw new Error(`another process has ${file} open: stop it first`, { cause });
+    if (!isCorruptionError(cause)) throw new Error(`${file} cannot be opened for writing`, { cause });
+  }
+}

@@ -1,0 +1,32 @@
+/** The names of the secret files that backups and restores treat specially, and reading and writing such files. */
+
+import { readFile, writeFile } from 'node:fs/promises';
+import type * as z from 'zod';
+import { ignoreMissing } from '../../../platform/files/file-errors.ts';
+import { decodeText } from '../../../platform/settings/user-json.ts';
+import { tryParseJson } from '../../../platform/text/json-depth.ts';
+
+/** The file with the keys that encrypt the accounts in the database. */
+export const KEYRING = 'secrets/sealing-keyring.json';
+/** The file with the secrets that the token server shares with storage nodes. */
+export const NODE_SECRETS_FILE = 'secrets/token-signing.json';
+/** The files with the private keys that sign certificates and access tokens. */
+export const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
+
+/**
+ * Reads a secret file without checking its permissions.
+ * @returns undefined if the file is missing or corrupt
+ * @throws on any other error, so that an unreadable file is not treated as lost
+ */
+export async function readSecretFile<Value>(file: string, schema: z.ZodType<Value>): Promise<Value | undefined> {
+  return schema.safeParse(tryParseJson(await readText(file))).data;
+}
+
+/** Returns the empty string for a missing file. */
+export async function readText(file: string): Promise<string> {
+  return decodeText((await readFile(file).catch(ignoreMissing)) ?? Buffer.of());
+}
+
+export function writeJson(file: string, value: unknown): Promise<void> {
+  return writeFile(file, JSON.stringify(value), { mode: 0o600 });
+}

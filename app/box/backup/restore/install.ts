@@ -1,0 +1,214 @@
+/** Validates an unpacked backup, and installs it in the data folder of a box. */
+
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { askYesNo } from '../../../platform/terminal/ask.ts';
+import type { Output } from '../../../platform/terminal/output.ts';
+import { toSyncTime } from '../../../services/syncstorage/times.ts';
+import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf, replacementMethod } from '../../data-folder/layout.ts';
+import { replaceData } from '../../data-folder/replacing.ts';
+import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
+import { checkFreeSpace } from '../archive/disk.ts';
+import { isBackupRecorded } from '../archive/listing.ts';
+import { ACCOUNTS_NOT_KEPT, type BackupManifest, isOfLocalAccounts } from '../archive/manifest.ts';
+import { isUsableStore } from '../contents/accounts.ts';
+import { checkDatabases } from '../contents/database-checks.ts';
+import { checkpointDatabase } from '../contents/databases.ts';
+import { hasLog } from '../contents/inspect-database.ts';
+import { countUsers, isSameServer, readServerId, readServerUrl } from '../contents/server.ts';
+import { formatPlan, type PlanSummary, summarizePlan } from './plan-report.ts';
+import { type PresentRecords, withPresentRecords } from './present-records.ts';
+import { applyRecordsPlan, planRecords } from './records.ts';
+import { type BackupDescription, describeBackup, describeServer, type RestoreResult } from './restore-report.ts';
+import {
+  askToKeep,
+  choosePasswords,
+  countNewerPasswords,
+  notCompared,
+  PASSWORDS_NOT_KEPT,
+  type PasswordOptions,
+  type PasswordResult,
+  passwordResult,
+} from './saved-passwords.ts';
+import { prepareStaging } from './staging.ts';
+
+/** The command-line options of `picl-idp restore`. */
+export interface RestoreOptions extends PasswordOptions {
+  readonly data: string;
+  readonly json: boolean;
+  /** The connection file of the MySQL database that has the accounts. */
+  readonly mysql?: string | undefined;
+  /** Fails instead of installing the backup's accounts. */
+  readonly keepAccounts?: boolean | undefined;
+  /** Stops after the plan, and asks nothing. */
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface RestoreContext extends RestoreOptions {
+  /** The data folder's absolute path. */
+  readonly folder: string;
+  /** Whether the command chooses the archive, because the operator has named a directory of archives. */
+  readonly choosesArchive: boolean;
+  readonly output: Output;
+}
+
+export interface UnpackedBackup {
+  /** The archive's name, for messages. */
+  readonly file: string;
+  /** The staging folder, which holds the archive's files. */
+  readonly staging: string;
+  readonly manifest: BackupManifest;
+}
+
+/** Replaces the data folder's files with the staged ones. The caller has locked the folder. */
+export async function install(unpacked: UnpackedBackup, context: RestoreContext): Promise<RestoreResult> {
+  const { staging, manifest } = unpacked;
+  const { folder, mysql, keepAccounts, dryRun = false } = context;
+  await checkDatabases(staging);
+  const description = await readDescription(unpacked);
+  announce(describeBackup(description), context);
+
+  // 1. Compare the data folder with the backup. A folder that lists the backup's id is at least as new as the backup.
+  // A folder that was replaced with an older copy does not list it.
+  // A dry run leaves a write-ahead log unmerged. Without one, this only checks that no other process has the file open.
+  // The check would turn an empty file into a database.
+  const isEmpty = (file: string) => statSync(file, { throwIfNoEntry: false })?.size === 0;
+  for (const file of DATABASES.map((name) => join(folder, name)))
+    if (!dryRun || !(hasLog(file) || isEmpty(file))) await checkpointDatabase(file);
+  const isFolderNewer = await isBackupRecorded(folder, manifest.id);
+  const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
+
+  // 2. Reduce the staged files to those that must be installed, print the plan, and ask the operator where needed.
+  const stagingOptions = { folder, manifest, mysql, isFolderNewer, isAnotherServer };
+  const { assignedUids, ...prepared } = await prepareStaging(staging, stagingOptions);
+  const keepsAccounts = prepared.accounts === 'kept';
+  if (!keepsAccounts && keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
+  const warnings = [...prepared.warnings];
+  const review = async (plan: PlanSummary | undefined) => {
+    announce(formatPlan(prepared.accounts, plan), context);
+    if (!keepsAccounts && isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
+  };
+  let records: StagedRecords;
+  if (assignedUids === undefined) {
+    await review(undefined);
+    records = { ...notCompared('no-sync-data', context), plan: null };
+  } else {
+    const options = { staging, isFolderNewer, keepsAccounts, assignedUids, review };
+    const step = (present: PresentRecords) => stageRecords(present, options, context);
+    records = await withPresentRecords({ folder, staging, isAnotherServer }, step);
+  }
+  warnings.push(...records.warnings);
+
+  // 3. Commit. The `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
+  await checkSpaceForMounted(folder, staging);
+  const foldersWithReplacedFiles = dryRun ? [] : replaceData(folder, staging);
+
+  // A box saves a "rescued copy" of a database that is deleted while in use, and refuses to start until the operator
+  // restores the copy or sets it aside. The copy is usually newer than any backup, so this restore leaves it and warns.
+  const startRefusal = adviseOnCopies(folder).refusal;
+  if (startRefusal !== undefined) warnings.push(startRefusal);
+  const { deletedData, emptyAtUpgrade } = records.plan?.groups ?? {};
+  return {
+    folder,
+    ...description,
+    ...prepared,
+    usersWithDeletedData: (deletedData?.count ?? 0) + (emptyAtUpgrade?.count ?? 0),
+    savedPasswords: records.savedPasswords,
+    plan: records.plan,
+    dryRun,
+    warnings,
+    replaced: foldersWithReplacedFiles,
+    hasLocalAccounts: isOfLocalAccounts(manifest),
+  };
+}
+
+interface RecordsOptions {
+  readonly staging: string;
+  readonly isFolderNewer: boolean;
+  readonly keepsAccounts: boolean;
+  readonly assignedUids: readonly number[];
+  /** Shows the plan. @throws Error if the operator rejects it */
+  readonly review: (plan: PlanSummary) => Promise<void>;
+}
+
+interface StagedRecords extends PasswordResult {
+  readonly plan: PlanSummary | null;
+}
+
+/** Plans the restore of the Sync records, and carries the plan out on the staged database. */
+async function stageRecords(
+  present: PresentRecords,
+  { staging, review, ...options }: RecordsOptions,
+  context: RestoreContext,
+): Promise<StagedRecords> {
+  const { folder, keepPasswords, dryRun = false } = context;
+  const { isFolderNewer, keepsAccounts } = options;
+  if (isFolderNewer && present.state === 'damaged' && keepPasswords === true) throw new Error(PASSWORDS_NOT_KEPT);
+  const restore = { ...options, file: realPathOf(join(staging, RECORDS_FILE)), present, now: toSyncTime(Date.now()) };
+  const users = planRecords(restore);
+  const newer = countNewerPasswords(users);
+  const plan = await summarizePlan(users, {
+    present: present.state,
+    isFolderNewer,
+    passwords: choosePasswords(newer, context),
+    accountFolders: keepsAccounts ? [folder] : [staging, folder],
+    namesAll: dryRun,
+  });
+  await review(plan);
+  const passwords = plan.passwords === 'ask' && !dryRun ? await askToKeep(newer) : plan.passwords;
+  if (!dryRun) applyRecordsPlan(restore, { users, keepsPasswords: passwords === 'keep' });
+  const isCompared = isFolderNewer && present.uri !== undefined;
+  const result = isCompared
+    ? passwordResult(newer, passwords, context)
+    : notCompared(isFolderNewer ? 'unreadable' : 'not-listed', context);
+  return { ...result, plan: { ...plan, passwords } };
+}
+
+/** Takes the server id and the number of users from the staged files, because older manifests lack them. */
+async function readDescription({ file, staging, manifest }: UnpackedBackup): Promise<BackupDescription> {
+  return {
+    file,
+    serverId: await readServerId(staging),
+    serverUrl: manifest.serverUrl,
+    madeAt: new Date(manifest.madeAt).toISOString(),
+    users: await countUsers(staging),
+  };
+}
+
+/**
+ * Prints what is about to be restored. With `--json`, stdout is reserved for the result, so this goes to
+ * stderr. A script that has named the archive itself gets nothing, because it may expect stderr to be empty.
+ */
+function announce(text: string, { json, choosesArchive, output }: RestoreContext): void {
+  if (!json) output.log(text);
+  else if (choosesArchive || process.stdin.isTTY) output.error(text);
+}
+
+/**
+ * Asks before another server's backup replaces the folder's users. Scripts have no terminal, and get only a warning.
+ * @returns the warning, if the folder has users
+ */
+async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Promise<readonly string[]> {
+  const accountsFile = join(folder, ACCOUNTS_FILE);
+  if (!existsSync(accountsFile)) return [];
+  const users = (await isUsableStore(accountsFile)) ? await countUsers(folder) : 'unknown';
+  if (users === 0) return [];
+  const server = describeServer({ serverId: await readServerId(folder), serverUrl: await readServerUrl(folder) });
+  const owner = `another server: ${server}; users: ${users}`;
+  const mustAsk = process.stdin.isTTY && yes !== true && dryRun !== true;
+  if (mustAsk && !(await askYesNo(`${folder} belongs to ${owner}. Replace its users and their data?`)))
+    throw new Error('nothing was restored');
+  return [`Warning: ${folder} belonged to ${owner}. Its users and their data were replaced.`];
+}
+
+/**
+ * Checks that there is space to keep the old version of each database that is a mount point. Such a file cannot be
+ * renamed, so the restore has to copy it aside.
+ */
+export async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
+  const stagedNames = DATABASES.filter((name) => existsSync(join(staging, name)));
+  const currentFiles = stagedNames.map((name) => join(folder, name));
+  const mountPoints = currentFiles.filter((file) => replacementMethod(file) === 'overwrite');
+  const bytes = mountPoints.reduce((sum, file) => sum + statSync(file).size, 0);
+  await checkFreeSpace(folder, bytes);
+}

@@ -1,0 +1,101 @@
+/** Makes the data folder's Sync database readable for a restore, without changing any of its files. */
+
+import { existsSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { MIGRATIONS, openRecords } from '../../../services/syncstorage/sqlite/database.ts';
+import { recordsGaps, recordsVersion } from '../../../storage/sqlite/completeness.ts';
+import { findLostLog } from '../../../storage/sqlite/damage.ts';
+import { RECORDS_FILE, realPathOf, SIDE_FILE_SUFFIXES } from '../../data-folder/layout.ts';
+import { checkFreeSpace } from '../archive/disk.ts';
+import { findCorruption, immutableUri } from '../contents/databases.ts';
+import { copyDatabase, hasLog } from '../contents/inspect-database.ts';
+import { salvagePasswords } from './salvage.ts';
+
+export type PresentRecords =
+  | {
+      /** `salvaged`: the database is damaged, and `uri` has only what {@link salvagePasswords} could read. */
+      readonly state: 'intact' | 'salvaged';
+      /** For `ATTACH`. It has the current schema, and no committed batch that is not yet applied. */
+      readonly uri: string;
+    }
+  | { readonly state: 'missing' | 'damaged' | 'too-new' | 'other-server'; readonly uri?: undefined };
+
+interface PresentOptions {
+  readonly folder: string;
+  /** Holds temporary copies while `step` runs. */
+  readonly staging: string;
+  /** If so, the database is of no use, and is not read. */
+  readonly isAnotherServer?: boolean;
+}
+
+/** @throws Error if the database cannot be read for a reason other than damage */
+export async function withPresentRecords<Value>(
+  options: PresentOptions,
+  step: (present: PresentRecords) => Value | Promise<Value>,
+): Promise<Value> {
+  const staged = realPathOf(join(options.staging, RECORDS_FILE));
+  const scratch = { copy: `${staged}.present`, salvage: `${staged}.salvaged` };
+  try {
+    return await step(await open(options, scratch));
+  } finally {
+    for (const path of Object.values(scratch))
+      for (const suffix of ['', ...SIDE_FILE_SUFFIXES]) rmSync(path + suffix, { force: true });
+  }
+}
+
+async function open(options: PresentOptions, scratch: Record<'copy' | 'salvage', string>): Promise<PresentRecords> {
+  const file = join(options.folder, RECORDS_FILE);
+  if (!existsSync(file)) return { state: 'missing' };
+  if (options.isAnotherServer) return { state: 'other-server' };
+  // The latest changes are gone, and opening the database would destroy the evidence.
+  if ((await findLostLog(file)) !== undefined) return { state: 'damaged' };
+  const makeWritable = async () => {
+    await checkFreeSpace(dirname(scratch.copy), statSync(file).size).catch((error: Error) => {
+      throw new Error(
+        `${file} was left by a crash or an older release, and is read from a temporary copy: ${error.message}. Free that space, or start the server once and stop it, after which no copy is needed`,
+      );
+    });
+    await copyDatabase(file, scratch.copy);
+    return scratch.copy;
+  };
+
+  // SQLite reads a write-ahead log only if it may write the log's index.
+  const writable = hasLog(file) ? await makeWritable() : undefined;
+  const source = writable ?? immutableUri(file);
+  if (findCorruption(source) !== undefined || recordsGaps(source, MIGRATIONS).length > 0)
+    return salvagePasswords(source, scratch.salvage)
+      ? { state: 'salvaged', uri: immutableUri(scratch.salvage) }
+      : { state: 'damaged' };
+  const schema = compareSchema(source);
+  if (schema === 'too-new') return { state: 'too-new' };
+  if (schema === 'ready' && writable === undefined) return { state: 'intact', uri: source };
+  const migrated = writable ?? (await makeWritable());
+  openRecords(migrated).close();
+  return { state: 'intact', uri: immutableUri(migrated) };
+}
+
+/** Whether the database has anything that must outlast the restore of a copy. */
+export function hasHistoryOrDeletions({ uri }: PresentRecords): boolean {
+  if (uri === undefined) return false;
+  using database = new DatabaseSync(uri, { readOnly: true });
+  const select = 'SELECT 1 FROM passwordHistorySettings UNION ALL SELECT 1 FROM dataDeletions WHERE deletedAt > 0';
+  return database.prepare(select).get() !== undefined;
+}
+
+/** @returns `outdated` if `openRecords` would change the database */
+function compareSchema(file: string): 'ready' | 'outdated' | 'too-new' {
+  using database = new DatabaseSync(file, { readOnly: true });
+  const version = recordsVersion(database);
+  if (version !== MIGRATIONS.length) return version > MIGRATIONS.length ? 'too-new' : 'outdated';
+  using latest = openRecords(':memory:');
+  const tables = listTables(database);
+  const hasAllTables = listTables(latest).every((name) => tables.includes(name));
+  const hasCommittedBatch = database.prepare("SELECT 1 FROM batches WHERE state = 'committed'").get() !== undefined;
+  return hasAllTables && !hasCommittedBatch ? 'ready' : 'outdated';
+}
+
+function listTables(database: DatabaseSync): readonly unknown[] {
+  const rows = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
+  return rows.map(({ name }) => name);
+}

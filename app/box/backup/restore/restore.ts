@@ -1,0 +1,120 @@
+/**
+ * Implements `picl-idp restore` for a box (the single-host deployment). The backup is unpacked into a staging folder,
+ * validated, and then installed atomically in the data folder.
+ */
+
+import { existsSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { type Output, progressLine } from '../../../platform/terminal/output.ts';
+import { escapeForTerminal } from '../../../platform/terminal/terminal-text.ts';
+import { readClosedNotice } from '../../../storage/sql/dialect/sqlite.ts';
+import { ACCOUNTS_FILE } from '../../data-folder/layout.ts';
+import { findServiceOwner } from '../../data-folder/ownership.ts';
+import { discardStaging, startStaging } from '../../data-folder/replacing.ts';
+import { unpackInto } from '../archive/archive.ts';
+import { explainFullDisk } from '../archive/disk.ts';
+import { type BackupManifest, BackupRefused } from '../archive/manifest.ts';
+import { isS3Url } from '../archive/s3.ts';
+import { type ArchiveSource, openSource, PIPE } from '../archive/streams.ts';
+import { checkCopy, failuresOf } from '../contents/check-copy.ts';
+import { usesMysql } from '../contents/mysql.ts';
+import { createProgressReporter } from '../contents/progress.ts';
+import { SIGNING_KEYS } from '../contents/secret-files.ts';
+import { countUsers, readServerId } from '../contents/server.ts';
+import { withCleanup } from '../contents/work-folders.ts';
+import { chooseArchive, type Inspection } from './choose-archive.ts';
+import { withLockedFolder } from './folder-lock.ts';
+import { install, type RestoreContext, type RestoreOptions, type UnpackedBackup } from './install.ts';
+import { formatReport, type RestoreResult } from './restore-report.ts';
+
+/** @param path an archive (a file, an S3 URL, or `-` for stdin), or a directory of archives */
+export async function restore(path: string, options: RestoreOptions, output: Output): Promise<void> {
+  process.umask(0o077);
+  const folder = resolve(options.data);
+  const context = { ...options, folder, choosesArchive: isLocalDirectory(path), output };
+  if (!usesMysql(folder)) refuseOtherStore(folder);
+  const result = await lockAndRestore(path, context);
+  if (options.json) output.log(formatJson(result));
+  else for (const line of formatReport(result)) output.log(line);
+}
+
+function isLocalDirectory(path: string): boolean {
+  if (path === PIPE || isS3Url(path)) return false;
+  return existsSync(path) && statSync(path).isDirectory();
+}
+
+/** Fails if the folder's accounts have been moved out of SQLite, or are in Cassandra. */
+function refuseOtherStore(folder: string): void {
+  // `picl-idp store move` leaves this notice when it closes the database to move the accounts to another store.
+  const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
+  const advice = 'A restore needs the accounts in SQLite or MySQL; `picl-idp store move` moves them';
+  if (notice !== undefined) throw new Error(`${notice.trim()}\n${advice}`);
+  if (existsSync(join(folder, 'ring/data')) && !existsSync(join(folder, ACCOUNTS_FILE)))
+    throw new Error(
+      `${folder} has its accounts in Cassandra. ${advice}. If they have left Cassandra already, rename ${join(folder, 'ring')}`,
+    );
+}
+
+async function lockAndRestore(path: string, context: RestoreContext): Promise<RestoreResult> {
+  const { folder, choosesArchive } = context;
+  // A named archive is opened before the lock is taken, so that a mistyped name creates no data folder. An archive from
+  // a directory can be chosen only under the lock, because the candidates are unpacked in the data folder.
+  let source = choosesArchive ? undefined : await openSource(path);
+  try {
+    return await withLockedFolder(context, async (replacedEarlier) => {
+      source ??= await openSource(await chooseFromDirectory(resolve(path), context));
+      const result = await withUnpacked(source, context, (unpacked) => install(unpacked, context));
+      return { ...result, replaced: [...result.replaced, ...replacedEarlier] };
+    });
+  } catch (error) {
+    if (error instanceof BackupRefused) throw new Error(`${source?.name} cannot be restored`, { cause: error });
+    throw explainFullDisk(error, folder);
+  } finally {
+    source?.stream.destroy();
+  }
+}
+
+/** Unpacks an archive into a staging folder, which is removed afterwards unless `step` has installed it. */
+function withUnpacked<Value>(
+  source: ArchiveSource,
+  { folder, json }: RestoreContext,
+  step: (unpacked: UnpackedBackup) => Promise<Value>,
+): Promise<Value> {
+  const discard = () => discardStaging(folder);
+  return withCleanup(discard, async () => {
+    const staging = startStaging(folder);
+    const progress = progressLine({ json });
+    const onBytes = createProgressReporter(progress, { what: 'unpacked', all: source.size });
+    let manifest: BackupManifest;
+    try {
+      manifest = await unpackInto(staging, { source: source.stream, owner: findServiceOwner(folder), onBytes });
+      progress.print(`checking ${escapeForTerminal(source.name)}`);
+    } finally {
+      progress.end();
+    }
+    return step({ file: source.name, staging, manifest });
+  });
+}
+
+/** Returns the path of the archive to restore. */
+async function chooseFromDirectory(directory: string, context: RestoreContext): Promise<string> {
+  const inspect = (file: string) => inspectArchive(file, context);
+  const warn = (message: string) => context.output.error(message);
+  return chooseArchive(directory, { inspect, warn, currentServerId: await readServerId(context.folder) });
+}
+
+/** Checks a candidate as `backup --verify` does, but unpacks it in the data folder: a container's /tmp is in memory. */
+async function inspectArchive(file: string, context: RestoreContext): Promise<Inspection> {
+  return withUnpacked(await openSource(file), context, async ({ staging }) => {
+    // The check ignores the signing keys, because a restore never uses those of the backup.
+    const failures = failuresOf(await checkCopy(staging, SIGNING_KEYS));
+    return { users: await countUsers(staging), state: failures.length === 0 ? 'complete' : 'incomplete' };
+  });
+}
+
+function formatJson(result: RestoreResult): string {
+  // `hasLocalAccounts` is left out, because it only selects the wording of the text report.
+  const { folder, replaced, hasLocalAccounts, ...fields } = result;
+  // In the JSON, `allReplaced` lists the folders that hold replaced files, and `replaced` is only the first of them.
+  return JSON.stringify({ data: folder, ...fields, replaced: replaced[0] ?? null, allReplaced: replaced });
+}

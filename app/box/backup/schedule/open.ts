@@ -1,0 +1,94 @@
+/** Sets up the backups of a box (the single-host deployment) from its configuration. */
+
+import { join } from 'node:path';
+import type { Log } from '../../../platform/log/log.ts';
+import { ConfigError } from '../../../platform/settings/config.ts';
+import { readUptime } from '../../../platform/time/steady-clock.ts';
+import { trackFiles } from '../../../storage/sqlite/open-files.ts';
+import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../../data-folder/layout.ts';
+import { type BoxConfig, isWithinFolder, storeKindOf } from '../../options/config.ts';
+import { operatorCommand } from '../../options/operator-command.ts';
+import { openBackupFolder } from './backup-folder.ts';
+import { writeVerifiedArchive } from './backup-process.ts';
+import { createScheduler, type StartingScheduler } from './scheduler.ts';
+
+const DEFAULT_DAYS = 7;
+const DEFAULT_WEEKS = 4;
+
+interface BackupsContext {
+  readonly config: BoxConfig;
+  /** The release directory. */
+  readonly release: string;
+  readonly startedBy: string;
+  readonly output: { readonly log: Log };
+}
+
+/**
+ * @returns undefined if backups are off
+ * @throws ConfigError or a file system error if the folder cannot be used
+ */
+export async function openBackups(context: BackupsContext): Promise<StartingScheduler | undefined> {
+  const { config, release, startedBy, output } = context;
+  const { BOX_BACKUPS: path, BOX_DATA_FOLDER: dataFolder } = config;
+  if (path === undefined) return undefined;
+  if (leadsInto(path, dataFolder))
+    throw new ConfigError([`BOX_BACKUPS: ${path} leads into the data folder through a link; choose another folder`]);
+  const { log } = output;
+  let findLost = (): readonly string[] => [];
+  // `picl-idp backup` notices a lost database only by its rescued copy. That copy can be a second late, and a database
+  // without users gets none.
+  const refuseLostDatabases = () => {
+    const lost = findLost();
+    if (lost.length > 0) throw new Error(`${lost.join(', ')}: deleted or replaced while in use; see the server's log`);
+  };
+  const folder = await openBackupFolder({
+    folder: path,
+    dataFolder,
+    retention: { days: config.BOX_BACKUP_DAYS ?? DEFAULT_DAYS, weeks: config.BOX_BACKUP_WEEKS ?? DEFAULT_WEEKS },
+    writeArchive: async (request) => {
+      refuseLostDatabases();
+      await writeVerifiedArchive(join(release, 'picl-idp.js'), request);
+      refuseLostDatabases();
+    },
+    log,
+  });
+  const scheduler = createScheduler({
+    folder,
+    omissions: listOmissions(config),
+    log,
+    formatCommand: (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters),
+    now: Date.now,
+    uptime: readUptime,
+  });
+  const startSchedule = () => {
+    findLost = trackFiles(databasesInUse(config));
+    scheduler.startSchedule();
+  };
+  return { ...scheduler, startSchedule };
+}
+
+function databasesInUse(config: BoxConfig): readonly string[] {
+  const names = [
+    ...(storeKindOf(config) === 'sqlite' ? [ACCOUNTS_FILE] : []),
+    ...(config.BOX_STORAGE_NODE === undefined ? [RECORDS_FILE] : []),
+  ];
+  return names.map((name) => join(config.BOX_DATA_FOLDER, name));
+}
+
+function leadsInto(path: string, folder: string): boolean {
+  try {
+    return isWithinFolder(realPathOf(path), realPathOf(folder));
+  } catch {
+    // Each backup reports an unusable folder.
+    return false;
+  }
+}
+
+function listOmissions(config: BoxConfig): readonly string[] {
+  const omissions: string[] = [];
+  if (storeKindOf(config) === 'mysql')
+    omissions.push('The backups have no accounts: those are in MySQL, which needs its own backup.');
+  if (config.BOX_STORAGE_NODE !== undefined)
+    omissions.push(`The backups have no Sync data from ${config.BOX_STORAGE_NODE}, which needs its own backup.`);
+  return omissions;
+}

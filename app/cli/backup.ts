@@ -1,0 +1,67 @@
+/** Defines the `picl-idp backup` and `picl-idp restore` commands for a box (the single-host deployment). */
+
+import { Command, Option } from 'commander';
+import { defaultDataFolder, jsonOption } from './options.ts';
+
+export function backupCommand(): Command {
+  return new Command('backup')
+    .description(
+      'Backs up a running or stopped box to a single file. Protect the file, because it contains every key. Accounts in MySQL need their own backup.',
+    )
+    .argument('[file]', 'file to create, for example picl-idp.tar.gz or s3://BUCKET/KEY; - for standard output')
+    .option('--data <folder>', 'data folder of the box', defaultDataFolder())
+    .option('--verify', 'check that an existing backup (- for standard input) can be restored')
+    .option('--allow-damaged-accounts', 'only warn if some accounts cannot be decrypted')
+    .addOption(
+      new Option(
+        '--dismiss',
+        "instead of a backup, dismiss the server's notices about vanished or foreign backups",
+      ).conflicts('verify'),
+    )
+    .addOption(jsonOption())
+    .action(async (file: string | undefined, options, command: Command) => {
+      if (options.dismiss === true) {
+        if (file !== undefined) command.error(`error: option '--dismiss' takes no file, got '${file}'`);
+        await (await import('../box/backup/restore/history.ts')).dismissNotices(options, console);
+      } else if (file === undefined) command.error("error: missing required argument 'file'");
+      else if (options.verify === true)
+        await (await import('../box/backup/create/verify.ts')).verify(file, options, console);
+      else await (await import('../box/backup/create/back-up.ts')).backUp(file, options, console);
+    });
+}
+
+export function restoreCommand(): Command {
+  return new Command('restore')
+    .description(
+      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. The present password history stays. A rescued copy of a database is installed unchanged.',
+    )
+    .argument(
+      '<file>',
+      'backup file or s3://BUCKET/KEY; a folder for its newest complete backup; - for standard input; a rescued copy',
+    )
+    .option('--data <folder>', 'data folder of the box; created if missing', defaultDataFolder())
+    .option(
+      '--mysql <file>',
+      'connection file of the MySQL database with the accounts (default: that of the last start)',
+    )
+    .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
+    .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
+    .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
+    .option('--dry-run', 'print what would come from the backup, what would stay and what would be lost, and stop')
+    .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
+    .option(
+      '--yes',
+      "ask nothing: replace another server's users, and keep newer saved passwords only with --keep-passwords",
+    )
+    .addOption(jsonOption())
+    .action(async (file: string, options, command: Command) => {
+      const { isDatabaseCopy, restoreCopy } = await import('../box/backup/restore/restore-copy.ts');
+      if (isDatabaseCopy(file)) {
+        if ((options.mysql ?? options.keepAccounts ?? options.keepPasswords) !== undefined)
+          command.error('error: --mysql, --keep-accounts and --[no-]keep-passwords apply only to a backup');
+        await restoreCopy(file, options, console);
+      } else if (options.setAside === true)
+        command.error(`error: option '--set-aside' takes a rescued copy (DATABASE.rescued-TIME), got '${file}'`);
+      else await (await import('../box/backup/restore/restore.ts')).restore(file, options, console);
+    });
+}

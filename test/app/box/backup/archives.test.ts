@@ -1,0 +1,105 @@
+/** Reading archives: ours, also after `tar` repacked them, and foreign ones, which are rejected before they fill memory or disk. */
+
+import { execFileSync } from 'node:child_process';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { unpackInto } from '../../../../app/box/backup/archive/archive.ts';
+import { readTar, TAR_END, tarHeader, tarPadding } from '../../../../app/box/backup/archive/tar.ts';
+import { command } from '../../../support/cli/backups.ts';
+import { makeStoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
+
+const MIB = 1_048_576;
+const MAGIC = 'SQLite format 3\0';
+const MANIFEST = JSON.stringify({ format: 1, id: '0'.repeat(32), madeAt: 0, files: {} });
+
+let folder: Awaited<ReturnType<typeof testFolder>>;
+beforeEach(async () => {
+  folder = await testFolder();
+});
+afterEach(() => folder.remove());
+
+function header(name: string, size: number, type = '0'): Buffer {
+  const block = tarHeader(name, size, 0);
+  block.write(type, 156);
+  const sum = block.fill(' ', 148, 156).reduce((all, byte) => all + byte, 0);
+  block.write(`${sum.toString(8).padStart(6, '0')}\0`, 148);
+  return block;
+}
+
+const entry = (name: string, text: string, type = '0') =>
+  Buffer.concat([header(name, text.length, type), Buffer.from(text), tarPadding(text.length)]);
+const many = (count: number, one: (index: number) => Buffer) => Array.from({ length: count }, (_, index) => one(index));
+
+/** The entries are followed by zeros that never end, so the call only returns if it stops reading. */
+function unpackEndless(entries: readonly Buffer[]): Promise<unknown> {
+  const zeros = gzipSync(Buffer.alloc(MIB));
+  function* members(): Generator<Buffer> {
+    yield gzipSync(Buffer.concat(entries));
+    for (;;) yield zeros;
+  }
+  return unpackInto(folder.path, { source: Readable.from(members()), owner: undefined, onBytes: () => undefined });
+}
+
+test.each<[string, readonly Buffer[], RegExp]>([
+  ['a hard link', [header('backups', 0, '1')], /"backups" in it is a hard link/],
+  ['a symbolic link', [header('secrets', 0, '2')], /"secrets" in it is a symbolic link/],
+  ['a device', [header('accounts.sqlite', 0, '3')], /is a device/],
+  ['a FIFO', [header('contents.json', 0, '6')], /is a FIFO/],
+  ['a sparse file', [header('accounts.sqlite', 0, 'S')], /is not a regular file/],
+  ['a path that leaves the folder', [entry('secrets/../../x', 'x')], /has a file "secrets\/\.\.\/\.\.\/x"/],
+  ['such a path in an extension', [entry('x', '13 path=../x\n', 'x'), entry('backups', '')], /a file "\.\.\/x"/],
+  ['a write-ahead log', [entry('accounts.sqlite-wal', '')], /has a file "accounts\.sqlite-wal"/],
+  ['control codes in a name', [entry('\u001b[31m\u009b\u202e', '')], /has a file "\\u001b\[31m\\u009b\\u202e"$/],
+  ['a huge manifest', [header('contents.json', 400 * MIB)], /has 419430400 bytes, allowed: 262144/],
+  ['a huge extension', [header('x', 400 * MIB, 'x')], /damaged, truncated, or not a backup/],
+  ['a deeply nested manifest', [entry('contents.json', '['.repeat(200_000))], /manifest is damaged/],
+  ['a file that is not listed', [entry('contents.json', MANIFEST), entry('backups', '')], /not in its manifest/],
+  ['a file twice', [entry('backups', ''), entry('backups', '')], /has backups twice/],
+  ['a database of zeros', [header('records.sqlite', 100 * MIB)], /not a SQLite database/],
+  ['a database larger than the disk', [header('records.sqlite', 2 ** 52)], /free, and this needs more than/],
+  ['a decompression bomb', [header('records.sqlite', 100 * MIB), Buffer.from(MAGIC)], /expands to more than 20 times/],
+  ['too many files', many(257, (index) => entry(`secrets/${index}`, '')), /more than 256 files/],
+  ['too many folders', many(4097, () => header('secrets/', 0, '5')), /more than 4096 entries/],
+  ['endless padding', [entry('contents.json', MANIFEST)], /data after its last file/],
+])('an archive with %s is rejected', async (_what, entries, reason) => {
+  await expect(unpackEndless(entries)).rejects.toThrow(reason);
+});
+
+test('an archive with an unlisted file before its manifest is rejected', async () => {
+  const tar = Buffer.concat([entry('secrets/a', 'x'), entry('contents.json', MANIFEST), TAR_END]);
+  const options = { source: Readable.from([gzipSync(tar)]), owner: undefined, onBytes: () => undefined };
+  await expect(unpackInto(folder.path, options)).rejects.toThrow('secrets/a in it is damaged');
+});
+
+test('a rejected archive leaves only lock files in a new folder', async () => {
+  const file = join(folder.path, 'other.tar.gz');
+  const data = join(folder.path, 'data');
+  await writeFile(file, gzipSync(Buffer.concat([entry('secrets/a', 'x'), header('b', 0, '2'), TAR_END])));
+  await expect(command('restore', file, '--data', data)).rejects.toThrow(/cannot be restored: "b" in it is a symbolic/);
+  expect((await readdir(data)).sort()).toEqual(['accounts.sqlite.writer', 'box.writer']);
+});
+
+test('a size above 8 GiB survives the header', async () => {
+  const { value } = await readTar(Readable.from([tarHeader('records.sqlite', 2 ** 34 + 5, 0)])).next();
+  expect(value).toMatchObject({ name: 'records.sqlite', size: 17_179_869_189 });
+});
+
+test.each(['ustar', 'pax'])(
+  'a backup that tar repacked as %s passes verification, unless its end is cut off',
+  async (format) => {
+    const box = await makeStoppedBox(join(folder.path, 'data'));
+    const file = join(folder.path, 'box.tar.gz');
+    const unpacked = join(folder.path, 'unpacked');
+    await command('backup', file, '--data', box.folder);
+    await mkdir(unpacked);
+    execFileSync('tar', ['-xzf', file, '-C', unpacked]);
+    await writeFile(join(unpacked, '._accounts.sqlite'), 'attributes');
+    execFileSync('tar', [`--format=${format}`, '-czf', file, '-C', unpacked, '.']);
+    expect((await command('backup', '--verify', file)).stdout).toMatch(/can be restored/);
+    await writeFile(file, (await readFile(file)).subarray(0, -4));
+    await expect(command('backup', '--verify', file)).rejects.toThrow(/damaged, truncated, or not a backup/);
+  },
+);

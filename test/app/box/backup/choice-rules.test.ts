@@ -1,0 +1,71 @@
+/** Tests each rule by which a restore chooses from a folder. `choosing.test.ts` runs the command on real archives. */
+
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { beforeEach, expect, test } from '@jest/globals';
+import { type BackupManifest, BackupRefused } from '../../../../app/box/backup/archive/manifest.ts';
+import { chooseArchive, type Inspection } from '../../../../app/box/backup/restore/choose-archive.ts';
+import { backupId, writeStubArchive } from '../../../support/cli/stub-archive.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+
+const MADE_AT = Date.UTC(2027, 0, 10, 12);
+const COMPLETE: Inspection = { users: 1, state: 'complete' };
+
+let folder: string;
+
+beforeEach(() => {
+  folder = tempDir();
+  writeStubArchive(join(folder, 'first.tgz'), { id: backupId(1), madeAt: MADE_AT });
+});
+
+function addSecond(fields: Partial<BackupManifest> = {}, earlierIds: readonly string[] = []): void {
+  writeStubArchive(join(folder, 'second.tgz'), { id: backupId(2), madeAt: MADE_AT + 1, ...fields }, earlierIds);
+}
+
+async function choose(second: Inspection | Error = COMPLETE): Promise<string> {
+  const inspect = async (file: string) => {
+    if (basename(file) === 'first.tgz') return COMPLETE;
+    if (second instanceof Error) throw second;
+    return second;
+  };
+  return basename(await chooseArchive(folder, { inspect, currentServerId: undefined, warn: () => undefined }));
+}
+
+test.each([
+  ['is newer', 'second.tgz', {}, []],
+  ['is older', 'first.tgz', { madeAt: MADE_AT - 1 }, []],
+  ['has an earlier time, but lists the first', 'second.tgz', { madeAt: 0 }, [backupId(1)]],
+  ['has a new URL, and lists the first', 'second.tgz', { serverUrl: 'https://new.example' }, [backupId(1)]],
+  ['has no users', 'first.tgz', { users: 0, serverId: 'bbbbbbbb' }, []],
+])('if a second backup %s, %s is chosen', async (_name, chosen, fields, earlierIds) => {
+  addSecond(fields, earlierIds);
+  expect(await choose()).toBe(chosen);
+});
+
+test('a backup is skipped if only its contents show that it has no users', async () => {
+  addSecond({ users: undefined });
+  expect(await choose({ ...COMPLETE, users: 0 })).toBe('first.tgz');
+});
+
+test.each<[string, Partial<BackupManifest>, Inspection | Error, string]>([
+  ['has another server id', { serverId: 'bbbbbbbb' }, COMPLETE, 'several servers'],
+  ['has another URL', { serverUrl: 'https://other.example' }, COMPLETE, 'several servers'],
+  ['is marked as incomplete', { isIncomplete: true }, COMPLETE, 'is incomplete'],
+  ['turns out to be incomplete', {}, { users: 1, state: 'incomplete' }, 'is incomplete'],
+  ['is damaged', {}, new BackupRefused('damaged'), 'is unusable'],
+])('both backups are listed, and none is chosen, if the newer one %s', async (_name, fields, inspection, reason) => {
+  addSecond(fields);
+  await expect(choose(inspection)).rejects.toThrow(new RegExp(`${reason}.*second\\.tgz.*first\\.tgz`, 's'));
+});
+
+test('an unreadable backup is skipped only if its name has an earlier day', async () => {
+  writeFileSync(join(folder, 'picl-idp-2027-01-09.tgz'), 'damaged');
+  expect(await choose()).toBe('first.tgz');
+  writeFileSync(join(folder, 'picl-idp-2027-01-10.tgz'), 'damaged');
+  await expect(choose()).rejects.toThrow('may be the newest backup');
+});
+
+test('an unreadable backup without a date in its name is not skipped', async () => {
+  addSecond({ id: 'damaged' });
+  await expect(choose()).rejects.toThrow('may be the newest backup');
+});
