@@ -4,8 +4,8 @@
  */
 
 import { createCipheriv, randomBytes } from 'node:crypto';
-import { IDENTITY_SECRETS } from '../../app/cli/store/identity.ts';
 import { tryParseJson } from '../../app/platform/text/json-depth.ts';
+import { IDENTITY_SECRETS } from '../../app/store-move/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { runScriptOnBox } from '../remote/box.ts';
 import type { SecretHolder, SecretValues } from './holder.ts';

@@ -3,10 +3,10 @@
 import { hash } from 'node:crypto';
 import { SSM } from '@aws-sdk/client-ssm';
 import * as z from 'zod';
-import { IDENTITY_SECRETS } from '../../app/cli/store/identity.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import type { Output } from '../../app/platform/terminal/output.ts';
 import { tryParseJson } from '../../app/platform/text/json-depth.ts';
+import { IDENTITY_SECRETS } from '../../app/store-move/identity.ts';
 import { idpKeysInKms, primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { readParameter } from '../aws/ssm-parameter.ts';

@@ -1,8 +1,8 @@
 /** Decides what an import does with each secret. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { IDENTITY_SECRETS } from '../../app/cli/store/identity.ts';
 import { decodeKeyring, keyringSecret, missingKeyId } from '../../app/services/dbwriter/keyring.ts';
+import { IDENTITY_SECRETS } from '../../app/store-move/identity.ts';
 import type { SecretValues } from './holder.ts';
 
 /** A restored Cassandra cluster accepts only this login's password from the time of its backup. */

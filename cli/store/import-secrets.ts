@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { assertSameHost, type Identity, readBoxIdentity, secretForTarget } from '../../app/cli/store/identity.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
+import { assertSameHost, type Identity, readBoxIdentity, secretForTarget } from '../../app/store-move/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { declaredNodes } from '../aws/secrets/declared-secrets.ts';
 import { identitySecretsOf } from '../aws/secrets/identity.ts';

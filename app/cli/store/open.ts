@@ -5,11 +5,11 @@ import { dirname, join } from 'node:path';
 import type { DataFolder } from '../../box/data-folder/data-folder.ts';
 import type { BoxMysql } from '../../box/mysql/open.ts';
 import { readMysqlFile } from '../../storage/mysql/connection-file.ts';
+import type { Identity } from '../../store-move/identity.ts';
+import type { MovableStore, SyncMove } from '../../store-move/ports.ts';
+import { openMysqlStore } from '../../store-move/sql/mysql.ts';
+import { openSqliteStore } from '../../store-move/sql/sqlite.ts';
 import type { Endpoint } from '../options.ts';
-import type { Identity } from './identity.ts';
-import type { MovableStore, SyncMove } from './ports.ts';
-import { openMysqlStore } from './sql/mysql.ts';
-import { openSqliteStore } from './sql/sqlite.ts';
 
 export interface StoreName {
   readonly kind: 'box' | 'mysql' | 'ring' | 'env';

@@ -10,12 +10,12 @@ import { trackNewFiles } from '../../platform/files/file-owner.ts';
 import { type Output, progressLine } from '../../platform/terminal/output.ts';
 import { readKeyring } from '../../services/dbwriter/keyring.ts';
 import { logInToMysql } from '../../storage/mysql/connection-file.ts';
+import * as identities from '../../store-move/identity.ts';
+import { moveStore, undoMove } from '../../store-move/move.ts';
+import { estimatePause } from '../../store-move/pause.ts';
+import type { Progress, SyncMove, Totals } from '../../store-move/ports.ts';
 import { defaultDataFolder, type Endpoint } from '../options.ts';
-import * as identities from './identity.ts';
-import { moveStore, undoMove } from './move.ts';
 import { type CheckoutStores, NO_CHECKOUT, type OpenedStore, openStoreByName, type StoreName } from './open.ts';
-import { estimatePause } from './pause.ts';
-import type { Progress, SyncMove, Totals } from './ports.ts';
 
 export interface MoveCommandOptions {
   readonly from: StoreName;

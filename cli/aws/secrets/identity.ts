@@ -1,6 +1,6 @@
 /** Reads an environment's identity: the secrets and the host name that its stored data depends on. */
 
-import { IDENTITY_SECRETS, type Identity } from '../../../app/cli/store/identity.ts';
+import { IDENTITY_SECRETS, type Identity } from '../../../app/store-move/identity.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { declaredNodes } from './declared-secrets.ts';
 import { environmentKeysTarget, type KeysTarget } from './keys-target.ts';

@@ -1,8 +1,8 @@
 /** Estimates how long `picl-idp cluster restore` closes the database. */
 
-import { estimatePause } from '../../../app/cli/store/pause.ts';
-import { query } from '../../../app/cli/store/sql/export.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
+import { estimatePause } from '../../../app/store-move/pause.ts';
+import { query } from '../../../app/store-move/sql/export.ts';
 
 /** The large tables that a restore copies. It drops all sessions, tokens and devices. */
 const COPIED_TABLES = ['accounts', 'users', 'events', 'limits'];

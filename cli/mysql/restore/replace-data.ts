@@ -5,17 +5,17 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { assertKeyringOpens } from '../../../app/cli/store/identity.ts';
-import { isEmpty, moveStore } from '../../../app/cli/store/move.ts';
-import type { MovableStore, Totals } from '../../../app/cli/store/ports.ts';
 import { createProgressPrinter } from '../../../app/cli/store/run.ts';
-import { query } from '../../../app/cli/store/sql/export.ts';
-import { openMysqlStore } from '../../../app/cli/store/sql/mysql.ts';
 import { uidAfterRestore } from '../../../app/domain/assignments/least-uid.ts';
 import { describeMarker, isRestore, type MoveMarker } from '../../../app/storage/move-marker.ts';
 import { readMysqlMarker, recreateMissingTables } from '../../../app/storage/mysql/migrate.ts';
 import { readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
+import { assertKeyringOpens } from '../../../app/store-move/identity.ts';
+import { isEmpty, moveStore } from '../../../app/store-move/move.ts';
+import type { MovableStore, Totals } from '../../../app/store-move/ports.ts';
+import { query } from '../../../app/store-move/sql/export.ts';
+import { openMysqlStore } from '../../../app/store-move/sql/mysql.ts';
 import { readEnvironmentIdentity } from '../../aws/secrets/identity.ts';
 import { describeRestorePause } from '../aurora/pause.ts';
 import { logInToWriter } from '../aurora/setup.ts';

@@ -1,6 +1,6 @@
 /** Runs `picl-idp cluster restore`: finds the backup, states the consequences, asks, and replaces the data. */
 
-import type { Totals } from '../../../app/cli/store/ports.ts';
+import type { Totals } from '../../../app/store-move/ports.ts';
 import { journalArn } from '../../../lib/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';

@@ -1,6 +1,5 @@
 /** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
 
-import { query } from '../../../app/cli/store/sql/export.ts';
 import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { explain } from '../../../app/platform/text/explain.ts';
@@ -12,6 +11,7 @@ import type { AccountEvent } from '../../../app/storage/records.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
 import { createSqlStore } from '../../../app/storage/sql/store.ts';
+import { query } from '../../../app/store-move/sql/export.ts';
 
 /** The journal has no sign-outs, so no credential survives. Queued emails contain one-time codes. */
 const CREDENTIAL_TABLES = ['sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];

@@ -2,7 +2,6 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
-import { canonicalUser, type Placement, type Records } from '../../../app/cli/store/records.ts';
 import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { hasAbandonedUid, storedAssignment } from '../../../app/storage/cassandra/assignments/assignment-row.ts';
 import { PURGE_ENTRY, purgeEntryRecord } from '../../../app/storage/cassandra/assignments/columns.ts';
@@ -12,6 +11,7 @@ import { bucketOf } from '../../../app/storage/cassandra/assignments/user-change
 import type { CassandraClient, NamedValues, Row } from '../../../app/storage/cassandra/client.ts';
 import { textOf } from '../../../app/storage/cassandra/columns.ts';
 import { selectList } from '../../../app/storage/cassandra/mapping.ts';
+import { canonicalUser, type Placement, type Records } from '../../../app/store-move/records.ts';
 import type { Scan } from './scan.ts';
 
 /** Reads one row from all replicas. */

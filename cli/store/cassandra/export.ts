@@ -1,8 +1,6 @@
 /** Reads the records of a Cassandra store. A row counts only if the store's readers would accept it. */
 
 import { hash } from 'node:crypto';
-import type { ExportPort } from '../../../app/cli/store/ports.ts';
-import { KINDS, type Kind, portableCursor, type Records } from '../../../app/cli/store/records.ts';
 import { skippedSecondFactor } from '../../../app/domain/accounts/security.ts';
 import { SERVICE_PATTERNS } from '../../../app/domain/assignments/services.ts';
 import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
@@ -17,6 +15,8 @@ import { isLiveSessionOfDevice } from '../../../app/storage/cassandra/reader.ts'
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { isReplacedByNext } from '../../../app/storage/records.ts';
 import { lazily } from '../../../app/storage/sql/reader.ts';
+import type { ExportPort } from '../../../app/store-move/ports.ts';
+import { KINDS, type Kind, portableCursor, type Records } from '../../../app/store-move/records.ts';
 import { type Lookup, openUserExport } from './export-users.ts';
 import type { Scan, ScannedTable } from './scan.ts';
 

@@ -5,8 +5,6 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ImportPort } from '../../../app/cli/store/ports.ts';
-import { expiryOf, type Kind, type Records } from '../../../app/cli/store/records.ts';
 import { forEachConcurrent } from '../../../app/platform/concurrency/for-each-concurrent.ts';
 import { DAY_MS, HOUR_MS } from '../../../app/platform/durations.ts';
 import { assignmentValues, nodeValues, purgeEntryValues } from '../../../app/storage/cassandra/assignments/columns.ts';
@@ -21,6 +19,8 @@ import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import { minuteOf } from '../../../app/storage/mail-ports.ts';
 import { MARKER_KEY, type MoveMarker, READ_CASSANDRA_MARKER } from '../../../app/storage/move-marker.ts';
 import { isReplacedByNext } from '../../../app/storage/records.ts';
+import type { ImportPort } from '../../../app/store-move/ports.ts';
+import { expiryOf, type Kind, type Records } from '../../../app/store-move/records.ts';
 import { type CassandraAccess, CONCURRENCY } from './export.ts';
 
 /** The tables that hold records. */

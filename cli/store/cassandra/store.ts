@@ -5,7 +5,6 @@ import { KEYSPACES, servingRegions } from '../../../app/cassandra/admin/cluster-
 import { type CqlSession, connectAsOperator, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import type { CassandraLogins } from '../../../app/cassandra/admin/logins.ts';
 import { SERVICE_ROLES } from '../../../app/cassandra/admin/steps/roles.ts';
-import type { MovableStore } from '../../../app/cli/store/ports.ts';
 import { retry, systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
@@ -14,6 +13,7 @@ import { enableSecurity } from '../../../app/storage/cassandra/security-gate.ts'
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import * as markers from '../../../app/storage/move-marker.ts';
 import { lazily } from '../../../app/storage/sql/reader.ts';
+import type { MovableStore } from '../../../app/store-move/ports.ts';
 import { type ClusterTarget, readAllLogins } from '../../cassandra/cluster/target.ts';
 import { acquireLock } from '../../cassandra/ring/lock.ts';
 import { repairAll } from '../../cassandra/ring/repair/steps.ts';

@@ -1,7 +1,7 @@
 /** Assigns the users of a box's storage node to the target's node, with the same uids, while they are being copied. */
 
-import { type ExportPort, type Page, pagesOf } from '../../../app/cli/store/ports.ts';
-import type { Kind, Placement, Records } from '../../../app/cli/store/records.ts';
+import { type ExportPort, type Page, pagesOf } from '../../../app/store-move/ports.ts';
+import type { Kind, Placement, Records } from '../../../app/store-move/records.ts';
 
 type StorageNode = Records['nodes'];
 

@@ -5,12 +5,12 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { MovableStore, Progress, Totals } from '../../../app/cli/store/ports.ts';
-import { CLOCK_SKEW_MS, DIFFERENCE_ADVICE } from '../../../app/cli/store/verify.ts';
 import { MIB } from '../../../app/services/syncstorage/limits.ts';
 import { toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import type { MoveMarker } from '../../../app/storage/move-marker.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import type { MovableStore, Progress, Totals } from '../../../app/store-move/ports.ts';
+import { CLOCK_SKEW_MS, DIFFERENCE_ADVICE } from '../../../app/store-move/verify.ts';
 import { placementsOf } from './assignments.ts';
 import type { SyncExport, SyncKind, SyncRows } from './export.ts';
 import { findDifferent, writeRows } from './import.ts';

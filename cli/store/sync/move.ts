@@ -6,10 +6,10 @@
  * which keys the user's data there. The *marker* is the record in which the target stores the state of the move.
  */
 
-import type { ExportPort, MovableStore, SyncMove } from '../../../app/cli/store/ports.ts';
 import { assertRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import type { MoveMarker } from '../../../app/storage/move-marker.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import type { ExportPort, MovableStore, SyncMove } from '../../../app/store-move/ports.ts';
 import { listNodes, placementsOf, relocate } from './assignments.ts';
 import { type CopyContext, copyAndVerify, eraseCopy, eraseUids } from './copy.ts';
 import { openSyncExport } from './export.ts';

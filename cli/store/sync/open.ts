@@ -1,9 +1,9 @@
 /** Decides what a move does with the Sync data, and connects to the target's Sync databases. */
 
 import type { MoveEnds, OpenOptions, StoreName } from '../../../app/cli/store/open.ts';
-import type { SyncMove } from '../../../app/cli/store/ports.ts';
 import { MYSQL_QUOTA_MIB } from '../../../app/services/syncstorage/limits.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import type { SyncMove } from '../../../app/store-move/ports.ts';
 import { syncNodesOf } from '../../../regions/derived.ts';
 import { logInToWriter } from '../../mysql/aurora/setup.ts';
 import { connectToSyncDatabase, reachSyncDatabase } from '../../mysql/sync/connect.ts';

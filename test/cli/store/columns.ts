@@ -1,7 +1,7 @@
 /** Finds the SQL columns that a move of the sample leaves empty, and lists those that it may leave empty. */
 
-import { query } from '../../../app/cli/store/sql/export.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
+import { query } from '../../../app/store-move/sql/export.ts';
 
 /** Tables and columns that a move leaves out on purpose. */
 const LEFT_OUT = [

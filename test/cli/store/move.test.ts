@@ -2,13 +2,13 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
-import { undoMove } from '../../../app/cli/store/move.ts';
-import type { MovableStore } from '../../../app/cli/store/ports.ts';
 import { RETIRED_GENERATION } from '../../../app/domain/assignments/decide-user.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { DAY_MS, MINUTE_MS } from '../../../app/platform/durations.ts';
 import { deviceCommandValues } from '../../../app/storage/cassandra/columns.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
+import { undoMove } from '../../../app/store-move/move.ts';
+import type { MovableStore } from '../../../app/store-move/ports.ts';
 import { deviceOf, eventOf, sessionOf } from '../../app/storage/records.ts';
 import { addAccount, assignUser, findUser } from '../../support/stores.ts';
 import { COUNTS, DEVICES, fill, LIMIT, MESSAGE, NODE, NOW, OWNER, observe } from './sample.ts';

@@ -1,11 +1,11 @@
 /** Moves to and from a real MySQL server, while dbwriters are connected to it. */
 
 import { expect, test } from '@jest/globals';
-import { undoMove } from '../../../app/cli/store/move.ts';
-import { openMysqlStore as openForMove } from '../../../app/cli/store/sql/mysql.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { connectMysql } from '../../../app/storage/mysql/connect.ts';
 import { migrateMysql } from '../../../app/storage/mysql/migrate.ts';
+import { undoMove } from '../../../app/store-move/move.ts';
+import { openMysqlStore as openForMove } from '../../../app/store-move/sql/mysql.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
 import { openMysqlStore, useMysql } from '../../support/mysql.ts';
 import { addAccount, assignUser, findUser } from '../../support/stores.ts';

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { estimatePause } from '../../../app/cli/store/pause.ts';
+import { estimatePause } from '../../../app/store-move/pause.ts';
 import { endpointName } from '../../../cli/topology/flows.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
 import { environmentStacks } from '../review/support/edited-stacks.ts';

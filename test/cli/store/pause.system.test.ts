@@ -1,10 +1,10 @@
 /** Tests what real services in two regions serve while a move has paused their MySQL database. */
 
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { undoMove } from '../../../app/cli/store/move.ts';
-import { openMysqlStore } from '../../../app/cli/store/sql/mysql.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
+import { undoMove } from '../../../app/store-move/move.ts';
+import { openMysqlStore } from '../../../app/store-move/sql/mysql.ts';
 import { createLink } from '../../../tools/mysql/link.ts';
 import { type MysqlPair, REGIONS, startMysqlPair } from '../../../tools/mysql/pair.ts';
 import { type MysqlServices, startMysqlServices } from '../../../tools/prove/mysql/services.ts';

@@ -1,12 +1,12 @@
 /** Stores for move tests: each can be opened for a move, and as a dbwriter opens it. */
 
 import { join } from 'node:path';
-import { type MoveOptions, moveStore } from '../../../app/cli/store/move.ts';
-import type { MovableStore } from '../../../app/cli/store/ports.ts';
-import { openSqliteStore } from '../../../app/cli/store/sql/sqlite.ts';
 import type { CassandraClient } from '../../../app/storage/cassandra/client.ts';
 import type { MoveMarker } from '../../../app/storage/move-marker.ts';
 import type { Store } from '../../../app/storage/open.ts';
+import { type MoveOptions, moveStore } from '../../../app/store-move/move.ts';
+import type { MovableStore } from '../../../app/store-move/ports.ts';
+import { openSqliteStore } from '../../../app/store-move/sql/sqlite.ts';
 import { createCassandraExport } from '../../../cli/store/cassandra/export.ts';
 import { createCassandraImport } from '../../../cli/store/cassandra/import.ts';
 import type { Scan } from '../../../cli/store/cassandra/scan.ts';

@@ -4,8 +4,8 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { query, type Row } from '../../../app/cli/store/sql/export.ts';
 import { COLLATION } from '../../../app/storage/mysql/server-check.ts';
+import { query, type Row } from '../../../app/store-move/sql/export.ts';
 import { MYSQL_DATABASE } from '../../../lib/names.ts';
 import type { Moto } from '../../moto/moto.ts';
 import type { Operations } from '../aws/api-proxy.ts';

@@ -3,15 +3,15 @@
  * statement, on open connections too. If they share the operator's user instead, the source database becomes read-only.
  */
 
-import { MINUTE_MS } from '../../../platform/durations.ts';
-import { isReadable, isSource, type MoveMarker, readSqlMarker } from '../../../storage/move-marker.ts';
-import { MYSQL_FEED } from '../../../storage/mysql/connect.ts';
-import { logInToMysql } from '../../../storage/mysql/connection-file.ts';
-import { type MysqlLogin, parseMysqlUrl } from '../../../storage/mysql/login.ts';
-import { migrateMysql, readMysqlMarker } from '../../../storage/mysql/migrate.ts';
-import { raiseSequences } from '../../../storage/mysql/sequences.ts';
-import { openSession } from '../../../storage/mysql/session.ts';
-import type { Database } from '../../../storage/sql/schema.ts';
+import { MINUTE_MS } from '../../platform/durations.ts';
+import { isReadable, isSource, type MoveMarker, readSqlMarker } from '../../storage/move-marker.ts';
+import { MYSQL_FEED } from '../../storage/mysql/connect.ts';
+import { logInToMysql } from '../../storage/mysql/connection-file.ts';
+import { type MysqlLogin, parseMysqlUrl } from '../../storage/mysql/login.ts';
+import { migrateMysql, readMysqlMarker } from '../../storage/mysql/migrate.ts';
+import { raiseSequences } from '../../storage/mysql/sequences.ts';
+import { openSession } from '../../storage/mysql/session.ts';
+import type { Database } from '../../storage/sql/schema.ts';
 import type { MovableStore } from '../ports.ts';
 import { createSqlExport, query } from './export.ts';
 import { createSqlImport, dataTables, writeSqlMarker } from './import.ts';

@@ -1,11 +1,11 @@
 /** Writes records to a SQLite or MySQL store. A page and its marker are one transaction. */
 
-import { HOUR_MS } from '../../../platform/durations.ts';
-import { minuteOf } from '../../../storage/mail-ports.ts';
-import { MARKER_KEY, type MoveMarker } from '../../../storage/move-marker.ts';
-import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
-import type { Database } from '../../../storage/sql/schema.ts';
-import { createSqlStore } from '../../../storage/sql/store.ts';
+import { HOUR_MS } from '../../platform/durations.ts';
+import { minuteOf } from '../../storage/mail-ports.ts';
+import { MARKER_KEY, type MoveMarker } from '../../storage/move-marker.ts';
+import type { SqlConnection } from '../../storage/sql/dialect/dialect.ts';
+import type { Database } from '../../storage/sql/schema.ts';
+import { createSqlStore } from '../../storage/sql/store.ts';
 import type { ImportPort } from '../ports.ts';
 import { CLIENT_STATES_MAX, FIELDS, KINDS, type Kind, type Placement, type Records } from '../records.ts';
 import { query, type Row, tableOf } from './export.ts';

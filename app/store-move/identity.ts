@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { OPERATORS_FILE, operatorsFileSchema } from '../../box/data-folder/operators-file.ts';
-import { readAccountsHost } from '../../box/external-accounts/external-accounts-files.ts';
-import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { readJsonSecret } from '../../platform/settings/secrets.ts';
-import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
-import { decodeKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts';
-import { keySetSchema } from '../../services/keysigner/key-set.ts';
+import { OPERATORS_FILE, operatorsFileSchema } from '../box/data-folder/operators-file.ts';
+import { readAccountsHost } from '../box/external-accounts/external-accounts-files.ts';
+import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
+import { readJsonSecret } from '../platform/settings/secrets.ts';
+import { countDecryptable } from '../services/dbwriter/decryption-check.ts';
+import { decodeKeyring, keyringSecret } from '../services/dbwriter/keyring.ts';
+import { keySetSchema } from '../services/keysigner/key-set.ts';
 import { type MovableStore, pagesOf } from './ports.ts';
 
 /** `name` is the secret's name in an environment, and `file` in a box. */

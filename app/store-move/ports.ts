@@ -1,8 +1,8 @@
 /** What a move needs from a store. The process that opened a store has it to itself until it closes the store. */
 
-import type { AssignmentStore } from '../../storage/assignment-ports.ts';
-import type { MoveMarker } from '../../storage/move-marker.ts';
-import type { Sequences } from '../../storage/sql/dialect/dialect.ts';
+import type { AssignmentStore } from '../storage/assignment-ports.ts';
+import type { MoveMarker } from '../storage/move-marker.ts';
+import type { Sequences } from '../storage/sql/dialect/dialect.ts';
 import type { Kind, Records } from './records.ts';
 
 export type Progress =

@@ -1,7 +1,7 @@
 /** Reads two stores and compares the count and an order-independent digest of each kind of record. */
 
 import { hash } from 'node:crypto';
-import { DAY_MS, MINUTE_MS } from '../../platform/durations.ts';
+import { DAY_MS, MINUTE_MS } from '../platform/durations.ts';
 import { type ExportPort, pagesOf, type Totals } from './ports.ts';
 import { expiryOf, FIELDS, KINDS, type Kind } from './records.ts';
 

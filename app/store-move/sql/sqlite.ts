@@ -6,10 +6,10 @@
 
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { describeMarker, MARKER_KEY, MARKER_MIGRATION, readSqlMarker } from '../../../storage/move-marker.ts';
-import { closedNoticeFile, lockForWriting, openSqlite } from '../../../storage/sql/dialect/sqlite.ts';
-import { migrateToLatest } from '../../../storage/sql/migrate.ts';
-import { accountsGaps, assertNoGaps } from '../../../storage/sqlite/completeness.ts';
+import { describeMarker, MARKER_KEY, MARKER_MIGRATION, readSqlMarker } from '../../storage/move-marker.ts';
+import { closedNoticeFile, lockForWriting, openSqlite } from '../../storage/sql/dialect/sqlite.ts';
+import { migrateToLatest } from '../../storage/sql/migrate.ts';
+import { accountsGaps, assertNoGaps } from '../../storage/sqlite/completeness.ts';
 import type { MovableStore } from '../ports.ts';
 import { createSqlExport, query } from './export.ts';
 import { createSqlImport, writeSqlMarker } from './import.ts';

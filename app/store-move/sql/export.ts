@@ -1,8 +1,8 @@
 /** Reads the records of a SQLite or MySQL store. Both dialects accept backticks around names. */
 
 import { CompiledQuery } from 'kysely';
-import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
-import type { Database } from '../../../storage/sql/schema.ts';
+import type { SqlConnection } from '../../storage/sql/dialect/dialect.ts';
+import type { Database } from '../../storage/sql/schema.ts';
 import type { ExportPort, Page } from '../ports.ts';
 import { canonicalUser, KINDS, type Kind, type Placement, portableCursor, type Records } from '../records.ts';
 

@@ -1,14 +1,14 @@
 /** The store-neutral records of a move. Only live data has a record: whatever was revoked or deleted is left behind. */
 
-import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../domain/accounts/lifetimes.ts';
-import type { UserClaims } from '../../domain/assignments/decide-user.ts';
-import type { NodeRecord, ServiceUser } from '../../storage/assignment-ports.ts';
-import { NODE } from '../../storage/cassandra/assignments/columns.ts';
-import * as columns from '../../storage/cassandra/columns.ts';
-import { EVENT_SECONDS, SESSION_SECONDS } from '../../storage/cassandra/lifetimes.ts';
-import type { QueuedMail } from '../../storage/mail-ports.ts';
-import type * as stored from '../../storage/records.ts';
-import { sessionIdleMs } from '../../storage/settings.ts';
+import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../domain/accounts/lifetimes.ts';
+import type { UserClaims } from '../domain/assignments/decide-user.ts';
+import type { NodeRecord, ServiceUser } from '../storage/assignment-ports.ts';
+import { NODE } from '../storage/cassandra/assignments/columns.ts';
+import * as columns from '../storage/cassandra/columns.ts';
+import { EVENT_SECONDS, SESSION_SECONDS } from '../storage/cassandra/lifetimes.ts';
+import type { QueuedMail } from '../storage/mail-ports.ts';
+import type * as stored from '../storage/records.ts';
+import { sessionIdleMs } from '../storage/settings.ts';
 
 /** The data of a Sync user on one storage node. */
 export interface Placement extends UserClaims {

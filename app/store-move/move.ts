@@ -4,10 +4,10 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { RETIRED_GENERATION } from '../../domain/assignments/decide-user.ts';
-import { SERVICE_PATTERNS } from '../../domain/assignments/services.ts';
-import { describeMarker, isSource, type MoveMarker } from '../../storage/move-marker.ts';
-import { revokeServiceCredentials } from '../../storage/revoke-credentials.ts';
+import { RETIRED_GENERATION } from '../domain/assignments/decide-user.ts';
+import { SERVICE_PATTERNS } from '../domain/assignments/services.ts';
+import { describeMarker, isSource, type MoveMarker } from '../storage/move-marker.ts';
+import { revokeServiceCredentials } from '../storage/revoke-credentials.ts';
 import { type MovableStore, type Progress, pagesOf, type SyncMove, type Totals } from './ports.ts';
 import { expiryOf, KINDS, type Kind, type Records } from './records.ts';
 import { verify } from './verify.ts';
