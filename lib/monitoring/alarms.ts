@@ -6,8 +6,8 @@ import { Construct } from 'constructs';
 import { MINUTE_SECONDS } from '../../app/platform/durations.ts';
 import { regionOfArn } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
+import { isUrgent } from '../internal/alarm-urgency.ts';
 import { runbookLink } from './runbook.ts';
-import { isUrgent } from './urgency.ts';
 
 export interface Metric {
   readonly namespace: string;

@@ -5,10 +5,10 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { requireBakingRegions } from '../../regions/image-components.ts';
 import { imagesOf, type Release } from '../image/machine-image.ts';
+import { omitOtherEnvironments, selectedEnvironment } from '../internal/environment-selection.ts';
 import { checkMachinesCanRead } from '../machine/launch-template.ts';
 import { BoxStack } from './box-stack.ts';
 import { createReleases } from './releases.ts';
-import { omitOtherEnvironments, selectedEnvironment } from './selection.ts';
 import { createTwoRegions, type TwoRegionsOptions } from './two-regions.ts';
 
 /**

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
+import { isUrgent } from '../../../lib/internal/alarm-urgency.ts';
 import { anchorOf } from '../../../lib/monitoring/runbook.ts';
-import { isUrgent } from '../../../lib/monitoring/urgency.ts';
 import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 
 const PARTS = ['Urgency.', 'What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
