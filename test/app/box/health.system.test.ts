@@ -1,4 +1,4 @@
-/** The checks of docs/self-hosting/self-hosting.md, run against a box in production behind the page's own Caddyfile. Needs root, for a small disk. */
+/** The checks of docs/self-hosting/troubleshooting.md, run against a box in production behind the guide's own Caddyfile. Needs root, for a small disk. */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,8 +16,9 @@ import { runAsService, type ServiceRun } from './children/system-service.ts';
 jest.setTimeout(180_000);
 
 const PAGE = readFileSync('docs/self-hosting/self-hosting.md', 'utf8');
+const CHECKS_PAGE = readFileSync('docs/self-hosting/troubleshooting.md', 'utf8');
 const CADDYFILE = /`\/etc\/caddy\/Caddyfile`:\n\n```\n([^`]+)```/.exec(PAGE)?.[1] ?? '';
-const CHECKS = /## Does it work\?\n[^`]+```sh\n([^`]+)\n```/.exec(PAGE)?.[1]?.split('\n') ?? [];
+const CHECKS = /## Does it work\?\n[^`]+```sh\n([^`]+)\n```/.exec(CHECKS_PAGE)?.[1]?.split('\n') ?? [];
 const SMALL_DISK = 'mount -t tmpfs -o size=32m none "$0" && exec "$@"';
 
 let folder: string;

@@ -61,7 +61,7 @@ export async function connectClients(host: DockerHost, ca: string): Promise<void
   // Without pipelining, no connection outlives its request, and so none breaks when the proxy restarts.
   const dispatcher = new ProxyAgent({ uri, requestTls: { ca }, pipelining: 0 });
   globalThis.fetch = ((url: string, init: object) => undiciFetch(url, { ...init, dispatcher })) as never;
-  const [checks] = codeBlocks('self-hosting.md', 'Does it work?');
+  const [checks] = codeBlocks('troubleshooting.md', 'Does it work?');
   await eventually(() => host.run(checks));
 }
 
