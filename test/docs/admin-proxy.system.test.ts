@@ -16,7 +16,7 @@ jest.setTimeout(60_000);
 
 const INSIDE = '127.0.0.2';
 const OUTSIDE = '127.0.0.1';
-const GUIDE = readFileSync('docs/self-hosting/admin-page.md', 'utf8');
+const GUIDE = readFileSync('docs/reference/containers.md', 'utf8');
 
 let box: TestBox;
 beforeAll(async () => {

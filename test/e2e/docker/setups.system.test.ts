@@ -136,7 +136,7 @@ test('a second clone restores a backup while the first one runs', async () => {
   await piclIdp(host, 'accounts', 'invite', 'bo@example.org');
 
   await host.run('umask 027; git clone --quiet repository.git picl-idp-trial && mv FILE picl-idp-trial');
-  const output = await host.run(codeBlocks('containers.md', 'A second clone')[0], `${CLONE}-trial`);
+  const output = await host.run(codeBlocks('../reference/containers.md', 'A second clone')[0], `${CLONE}-trial`);
   expect(output).toContain(`Server: ${PUBLIC_URL}`);
   expect(await host.run('docker volume ls --quiet')).toBe('picl-idp_backups\npicl-idp_certificates\npicl-idp_data');
   expect((await piclIdp(host, 'accounts', 'list')).match(/^\w+@example\.org/gm)).toHaveLength(2);
@@ -144,7 +144,7 @@ test('a second clone restores a backup while the first one runs', async () => {
 
 test('without Compose, the image needs only BOX_URL, and becomes healthy without a proxy or a writable /tmp', async () => {
   await host.run('umask 027; git clone --quiet repository.git picl-idp');
-  await inClone(codeBlocks('containers.md', 'Without Compose')[0]);
+  await inClone(codeBlocks('../reference/containers.md', 'Without Compose')[0]);
   await connectClients(host, await startNginx());
   const link = await host.run('docker exec picl-idp picl-idp accounts invite ana@example.org');
   expect((await callStorageNode(await acceptInvitation(link, SERVER), UPLOAD)).status).toBe(200);
