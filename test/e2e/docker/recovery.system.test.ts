@@ -151,7 +151,7 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
 
     await uninstall(host);
     await host.run('docker image rm localhost/picl-idp && rm -rf .cache/restic /etc/cron.daily/picl-idp-restic');
-    await host.run(codeBlocks('off-site-copy.md', 'Restore on a new host')[0]);
+    await host.run(codeBlocks('backups.md', 'Restore on a new host')[0]);
     expect(await inClone('cat .env')).toBe(settings);
     expect(await passwordsOfNewProfile()).toEqual([LOGIN.password]);
   });

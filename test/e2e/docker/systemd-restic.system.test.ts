@@ -45,7 +45,7 @@ test('with systemd, the restic recipe brings the settings and the accounts back 
   await eventually(() => host.run('userdel picl-idp'));
   await host.run(`rm -r /home/picl-idp /opt/picl-idp /usr/local/bin/picl-idp .cache/restic ${UNIT} ${CADDYFILE}`);
   await host.run(install);
-  await host.run(codeBlocks('off-site-copy.md', 'Restore on a new host')[1] ?? '');
+  await host.run(codeBlocks('backups.md', 'Restore on a new host')[1] ?? '');
   await becomesHealthy();
   expect(await host.run(`cat ${UNIT} ${CADDYFILE}`)).toBe(settings);
   expect(await host.run(`${AS_SERVICE_USER} picl-idp accounts list`)).toMatch(/^ana@example\.org /m);

@@ -7,8 +7,8 @@ import type { DockerHost } from './host.ts';
 const SCRIPT = '/etc/cron.daily/picl-idp-restic';
 
 export async function scheduleResticCopy(host: DockerHost, setup: 'compose' | 'systemd'): Promise<void> {
-  const [settings, createRepository = ''] = codeBlocks('off-site-copy.md', 'Set up restic');
-  const [compose, systemd = '', firstRun = ''] = codeBlocks('off-site-copy.md', 'Schedule the copy');
+  const [settings, createRepository = ''] = codeBlocks('backups.md', 'Set up restic');
+  const [compose, systemd = '', firstRun = ''] = codeBlocks('backups.md', 'Schedule the copy');
   await host.writeFile('/root/restic.env', settings);
   await host.run(createRepository);
   await host.writeFile(SCRIPT, { compose, systemd }[setup]);
