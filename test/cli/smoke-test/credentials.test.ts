@@ -77,7 +77,7 @@ test('each kind of credential and link is held by the existing user, or is an ex
 });
 
 test('the manual prints exactly these exceptions', () => {
-  const rows = namesIn('docs/aws/deploy.md', /(?<=\| exception \| why \|\n).*?\n\n/s, /^\| (.*?) \|/gm);
+  const rows = namesIn('docs/reference/commands.md', /(?<=\| exception \| why \|\n).*?\n\n/s, /^\| (.*?) \|/gm);
   expect(rows).toEqual(Object.keys(EXCEPTIONS));
 });
 
