@@ -15,16 +15,51 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
 }
 
-/** @throws if a setting has no description. */
-export function settingsTable(schema: z.ZodObject, options: Readonly<Record<string, Option>> = {}): string {
-  const rows = Object.entries<z.ZodType>(schema.shape).map(([name, setting]) => {
+interface SettingRow {
+  readonly program: string;
+  readonly label: string;
+  /** The description, the allowed values and the default. */
+  readonly cells: readonly string[];
+  /** Equal for settings that differ only in their program's prefix. */
+  readonly key: string;
+}
+
+/**
+ * Renders a section for each program, after one for the settings that several programs define alike.
+ * @param schemas by program. The names of its settings start with the program's name, as in `LOG_ROUTER_`.
+ * @throws if a setting has no description.
+ */
+export function settingsSections(
+  schemas: Readonly<Record<string, z.ZodObject>>,
+  options: Readonly<Record<string, Option>> = {},
+): string {
+  const rows = Object.entries(schemas).flatMap(([program, schema]) => settingRows(program, schema, options));
+  const groups = [...Map.groupBy(rows, ({ key }) => key).values()];
+  const shared = groups.filter((group) => group.length > 1);
+  const programSections = Object.keys(schemas).map((program) => {
+    const ofProgram = groups.filter((group) => group.some((row) => row.program === program));
+    const own = ofProgram.filter((group) => !shared.includes(group));
+    const link = own.length < ofProgram.length ? 'It also reads [shared settings](#shared-settings).\n\n' : '';
+    return `## ${program}\n\n${link}${settingsTable(own)}`;
+  });
+  return [`## Shared settings\n\n${settingsTable(shared)}`, ...programSections].join('\n\n');
+}
+
+/** Each group becomes one row, which has the full name of each setting, so that a search finds it. */
+function settingsTable(groups: readonly (readonly SettingRow[])[]): string {
+  const rows = groups.map((group) => [group.map(({ label }) => label).join(', '), ...(group[0]?.cells ?? [])]);
+  return table(['setting', 'description', 'allowed', 'default'], rows);
+}
+
+function settingRows(program: string, schema: z.ZodObject, options: Readonly<Record<string, Option>>): SettingRow[] {
+  return Object.entries<z.ZodType>(schema.shape).map(([name, setting]) => {
     const option = options[name];
     const description = option?.help ?? setting.description ?? withoutOptional(setting).description;
     if (description === undefined) throw new Error(`${name} has no description: add .describe() to its schema`);
     const label = option === undefined ? `\`${name}\`` : `\`${name}\`, \`${option.flags}\``;
-    return [label, description, allowedValues(name, setting), settingDefault(setting, option)];
+    const cells = [description, allowedValues(name, setting), settingDefault(setting, option)];
+    return { program, label, cells, key: JSON.stringify([name.slice(program.length), ...cells]) };
   });
-  return table(['setting', 'description', 'allowed', 'default'], rows);
 }
 
 function settingDefault(setting: z.ZodType, option: Option | undefined): string {

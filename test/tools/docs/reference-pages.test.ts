@@ -7,11 +7,13 @@ import { flag, integerFrom } from '../../../app/platform/settings/setting-types.
 import { integerBetween, listOf } from '../../../regions/fields.ts';
 import { fieldComments } from '../../../tools/docs/field-comments.ts';
 import { referencePages } from '../../../tools/docs/reference-pages.ts';
-import { fieldSections, settingsTable } from '../../../tools/docs/schema-tables.ts';
+import { fieldSections, settingsSections } from '../../../tools/docs/schema-tables.ts';
 
 test('every setting and field has a description, and the pages are up to date: npm run docs updates them', () => {
   for (const [file, text] of Object.entries(referencePages())) expect(readFileSync(file, 'utf8')).toBe(text);
 });
+
+const headingsAndRows = (text: string) => text.split('\n').filter((line) => /^(#|\| `)/.test(line));
 
 describe('settings', () => {
   test('are listed with their description, allowed values and default', () => {
@@ -20,15 +22,32 @@ describe('settings', () => {
       A_TLS: flag.default(true).describe('use TLS'),
       A_MAX: integerFrom(0, 5).describe('a | b').optional(),
     });
-    expect(settingsTable(schema).split('\n').slice(2)).toEqual([
+    expect(headingsAndRows(settingsSections({ a: schema }))).toEqual([
+      '## Shared settings',
+      '## a',
       '| `A_PORT` | the port | a whole number from 1 to 9 | required |',
       '| `A_TLS` | use TLS | true or false | `true` |',
       '| `A_MAX` | a \\| b | a whole number from 0 to 5 |  |',
     ]);
   });
 
+  test('share one row if they differ only in their prefix', () => {
+    const tls = flag.describe('use TLS');
+    const a = z.strictObject({ A_TLS: tls, A_LOG: flag.default(true).describe('log') });
+    const bc = z.strictObject({ B_C_TLS: tls, B_C_OTHER_TLS: tls, B_C_LOG: flag.default(false).describe('log') });
+    expect(headingsAndRows(settingsSections({ a, 'b-c': bc }))).toEqual([
+      '## Shared settings',
+      '| `A_TLS`, `B_C_TLS` | use TLS | true or false | required |',
+      '## a',
+      '| `A_LOG` | log | true or false | `true` |',
+      '## b-c',
+      '| `B_C_OTHER_TLS` | use TLS | true or false | required |',
+      '| `B_C_LOG` | log | true or false | `false` |',
+    ]);
+  });
+
   test('are rejected without a description', () =>
-    expect(() => settingsTable(z.strictObject({ A_TLS: flag }))).toThrow('A_TLS has no description'));
+    expect(() => settingsSections({ a: z.strictObject({ A_TLS: flag }) })).toThrow('A_TLS has no description'));
 });
 
 describe('environment fields', () => {
@@ -47,8 +66,7 @@ describe('environment fields', () => {
     export const schema = z.strictObject({ /** The zones. */ zones: listOf(zone, { min: 1 }) });`;
 
   test('get their description and default from doc comments, with a section for each object', () => {
-    const lines = fieldSections(schema, fieldComments([source], 'schema')).split('\n');
-    expect(lines.filter((line) => /^(#|\| `)/.test(line))).toEqual([
+    expect(headingsAndRows(fieldSections(schema, fieldComments([source], 'schema')))).toEqual([
       '## Top level',
       '| `zones` | The zones. | a list of 1 or 2 zones: [object](#zones) | required |',
       '## zones',
