@@ -13,15 +13,7 @@ import { MYSQL_PROCEDURES } from './mysql/procedures.ts';
 
 const SYNC_SECTION = `## Sync storage
 
-Each user's data is on one node, and has no replica. \`npm run prove\` does not cover this section.
-
-| nodes | while a node's region is down | if it stays down |
-| --- | --- | --- |
-| one | Sync stops for all users | [replace the region](../runbook.md#replace-a-lost-sync-region), and have users restart Firefox |
-| one in each region | that node's users get 503 and keep their uids, and the others keep syncing | [evacuate the node](../runbook.md#evacuate-a-lost-storage-node); Firefox needs no restart |
-
-An evacuation works wherever the tables above allow a sign-up, so on Cassandra it needs a witness. New users may be assigned to the lost node until you
-evacuate it, or run \`picl-idp nodes update NODE --down\`, which moves nobody.
+A [lost storage node](lost-storage-node.md) can be evacuated wherever the tables above allow a sign-up. \`npm run prove\` does not cover that.
 `;
 
 const QUORUM_DESCRIPTIONS: Readonly<Record<RequiredQuorum, string>> = {
