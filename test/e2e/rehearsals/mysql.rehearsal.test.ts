@@ -36,7 +36,7 @@ afterAll(async () => {
 
 /** @param writer the region that gets the writer. */
 const followRunbook = (heading: string, writer: string, options = '') =>
-  inOperatorShell(rehearsal, `E=mysqltest W=${writer}\n${documentedCommands(`#### ${heading}`)[0]} ${options}`);
+  inOperatorShell(rehearsal, `E=mysqltest W=${writer}\n${documentedCommands(`### ${heading}`)[0]} ${options}`);
 
 flowCases(() => rehearsal);
 badReleaseCases(() => rehearsal);

@@ -51,7 +51,7 @@ const operate = (command: string) =>
   inOperatorShell(rehearsal, `2>&1 node bin/picl-idp.cjs ${command} --environment mysqltest`);
 const followRunbook = (heading: string) => {
   const variables = `E=mysqltest L=${FIRST_REGION} W=${SECOND_REGION}`;
-  return inOperatorShell(rehearsal, `${variables}\n${documentedCommands(`#### ${heading}`)[0]} --yes`);
+  return inOperatorShell(rehearsal, `${variables}\n${documentedCommands(`### ${heading}`)[0]} --yes`);
 };
 const originsOf = (endpoints: readonly string[]) => endpoints.map((endpoint) => new URL(endpoint).origin);
 

@@ -10,7 +10,8 @@ import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topol
 const PARTS = ['Urgency.', 'What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
 
 const text = readFileSync('docs/runbook.md', 'utf8');
-const [, ...sections] = text.split(/^## /m);
+const [alarmText = ''] = text.split('\n## Common steps\n');
+const [, ...sections] = alarmText.split(/^## /m);
 const entries = sections.map((section) => {
   const [heading = '', ...body] = section.split('\n');
   return { heading, body: body.join('\n') };

@@ -134,7 +134,7 @@ export function badReleaseCases(rehearsal: () => TestRehearsal): void {
         expect(await operate(stack)).toBe('UPDATE_IN_PROGRESS');
         expect(await operate('activities webhead')).toMatch(/Launching a new EC2 instance/);
 
-        const cancel = `exec 2>&1\n${shellAfter('#### Cancel a stuck deploy')}`;
+        const cancel = `exec 2>&1\n${shellAfter('### Cancel a stuck deploy')}`;
         await operate(cancel);
         // An operator who repeats the steps must not cancel the refresh that restores the service.
         await until('the rollback', async () => (await operate(stack)).startsWith('UPDATE_ROLLBACK'), SLOWLY);
