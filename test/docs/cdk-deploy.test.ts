@@ -6,8 +6,12 @@ import { CDK_DEPLOY_PAGE, withPlannedCommands } from '../../tools/docs/cdk-deplo
 
 const page = readFileSync(CDK_DEPLOY_PAGE, 'utf8');
 
-test('the page has the current commands: npm run docs updates it', () =>
-  expect(page).toBe(withPlannedCommands(page.replaceAll(/^npx .*\n/gm, ''))));
+const withEmptyBlocks = page.replaceAll(/(?<=writes this block: .* -->\n```sh\n)[^`]*/g, '');
+
+test('the page has the current commands: npm run docs updates it', () => {
+  expect(withEmptyBlocks).not.toBe(page);
+  expect(page).toBe(withPlannedCommands(withEmptyBlocks));
+});
 
 test('a page without a generated block is an error', () =>
   expect(() => withPlannedCommands(page.replace('block: box', ''))).toThrow('has no block that starts with'));
