@@ -2,11 +2,18 @@
 
 import { compareGeneration } from '../domain/accounts/generation.ts';
 import { isSessionIdle, isTokenExpired } from '../domain/accounts/lifetimes.ts';
-import { isExpiredShortLivedSession, sessionPeriod } from '../domain/accounts/short-lived-session.ts';
+import { shortLivedPeriod } from '../domain/accounts/short-lived-session.ts';
 import { SYNC_SCOPES } from '../domain/oauth/scopes.ts';
-import type { ExpiryCheck } from '../platform/time/validity-period.ts';
+import { type ExpiryCheck, isWithinPeriod, type ValidityPeriod } from '../platform/time/validity-period.ts';
 import type { AccountReader, Requester } from './ports.ts';
-import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from './records.ts';
+import type {
+  AccountRecord,
+  OneTimeTokenKind,
+  OneTimeTokenRecord,
+  SessionRecord,
+  TokenWithAccount,
+} from './records.ts';
+import { decodeToken, type OneTimeToken, shortLivedReason } from './token-codec.ts';
 
 export interface LiveToken<Token> {
   readonly token: Token;
@@ -66,8 +73,19 @@ export function liveOneTimeToken(
   { now }: { now: number },
 ): LiveToken<OneTimeTokenRecord> | undefined {
   if (stored === undefined || isTokenExpired(stored.token.kind, stored.token, now)) return undefined;
-  if (stored.token.kind === 'pendingSession' && isExpiredShortLivedSession(stored.token, now)) return undefined;
+  const { kind } = stored.token;
+  if (kind === 'pendingSession' && isExpiredShortLivedSession(decodeToken(kind, stored.token), now)) return undefined;
   return liveToken(stored);
+}
+
+/** Like {@link liveOneTimeToken}, but also decodes the token. */
+export function liveDecodedToken<Kind extends OneTimeTokenKind>(
+  kind: Kind,
+  stored: TokenWithAccount<OneTimeTokenRecord> | undefined,
+  options: { now: number },
+): LiveToken<OneTimeToken<Kind>> | undefined {
+  const live = liveOneTimeToken(stored, options);
+  return live && { token: decodeToken(kind, live.token), account: live.account };
 }
 
 function liveToken<Token extends { generation: number; deadAt: number | null }>(
@@ -79,10 +97,21 @@ function liveToken<Token extends { generation: number; deadAt: number | null }>(
 }
 
 /** A session, or a pending session, which waits for the second factor. */
-export type SignInRecord = SessionRecord | OneTimeTokenRecord;
+export type SignInRecord = SessionRecord | OneTimeToken<'pendingSession'>;
 
-export function isPending(token: SignInRecord): token is OneTimeTokenRecord {
+export function isPending(token: SignInRecord): token is OneTimeToken<'pendingSession'> {
   return 'kind' in token;
+}
+
+/** @returns undefined for an ordinary session */
+export function sessionPeriod(token: SignInRecord): ValidityPeriod | undefined {
+  const reason = shortLivedReason(token);
+  return reason && shortLivedPeriod(reason, token.createdAt);
+}
+
+export function isExpiredShortLivedSession(token: SignInRecord, now: number): boolean {
+  const period = sessionPeriod(token);
+  return period !== undefined && !isWithinPeriod(period, now);
 }
 
 /** Returns undefined for a short-lived session that has expired, even if the clock has been set back since. */
@@ -115,14 +144,12 @@ export async function findSignIn(
   options: FindSignInOptions,
 ): Promise<LiveToken<SignInRecord> | undefined> {
   const { requester, expectsPending, expiryCheck } = options;
-  const findPending = async (unconfirmed: boolean) =>
-    liveOneTimeToken(
-      unlessExpired(
-        await reader.oneTimeTokenWithAccount('pendingSession', storedId, requester, { unconfirmed }),
-        expiryCheck,
-      ),
-      options,
-    );
+  const findPending = async (unconfirmed: boolean) => {
+    const kind = 'pendingSession';
+    const stored = await reader.oneTimeTokenWithAccount(kind, storedId, requester, { unconfirmed });
+    const unexpired = stored && unlessExpired({ token: decodeToken(kind, stored.token) }, expiryCheck);
+    return unexpired && liveDecodedToken(kind, stored, options);
+  };
   const pending = expectsPending ? await findPending(true) : undefined;
   if (pending !== undefined) return pending;
   const session = await reader.sessionWithAccount(storedId, requester);

@@ -90,13 +90,7 @@ export interface SessionRecord {
    * Undefined after a sign-in with the password. `app/domain/oauth/holders.ts` reads and writes the format.
    */
   readonly lineage?: string | undefined;
-  /**
-   * How the credential was obtained, if a later request needs to know. One of:
-   * - the stored id of the OAuth code that was exchanged for it;
-   * - the stored id of the token that authorized the new password, if it came with one;
-   * - `password-change`, if it replaced a phone's session during a password change;
-   * - the purpose of a short-lived session, such as `phone_pairing`.
-   */
+  /** How the credential was obtained, encoded by `token-codec.ts`. */
   readonly origin?: string | undefined;
   /**
    * When the user signed in, if they did so without a second factor. Cassandra uses it to reject a sign-in that a
@@ -128,6 +122,7 @@ export function isReplacedByNext(kind: OneTimeTokenKind): boolean {
   return kind === 'passwordChangeToken' || kind === 'accountResetToken';
 }
 
+/** A one-time token as it is stored. `token-codec.ts` converts `payload` and `triesLeft` to and from named fields. */
 export interface OneTimeTokenRecord {
   readonly kind: OneTimeTokenKind;
   readonly storedId: Hex;
@@ -135,22 +130,7 @@ export interface OneTimeTokenRecord {
   readonly sealedHawkKey: Hex;
   readonly generation: number;
   readonly createdAt: number;
-  /**
-   * Depends on the kind:
-   * - keyFetchToken: the encrypted keys in hex, optionally followed by a dot and the stored id of a session. The token
-   *   then works only while that session is valid.
-   * - pendingSession: the service to notify of the login, if any, or the purpose of a short-lived session.
-   * - passwordForgotToken: the token and its code, encrypted together, then a dot and the email as typed, in hex.
-   * - accountResetToken: the email as typed, if known.
-   * - authorizationCode: the grant, as JSON.
-   * - passwordChangeToken: null.
-   */
   readonly payload: string | null;
-  /**
-   * For a passwordForgotToken, the remaining code attempts, for display by clients.
-   * A keyFetchToken has no attempts, and reuses this field as a flag: 1 if it was issued without a second factor. The
-   * flag is not in `payload`, because older releases could not parse it there. In all other cases the value is 0.
-   */
   readonly triesLeft: number;
   readonly deadAt: number | null;
 }

@@ -71,12 +71,12 @@ export function isRecoveryKeyUsed({ recoveryKey }: Security, { authSalt }: { rea
   return recoveryKey?.resetSalts?.includes(authSalt) === true;
 }
 
-/** Whether the account has a second factor that neither this token nor the one that it replaced has recently passed. */
-export function needsCode(
-  { secondFactor }: Security,
-  { storedId, origin }: { readonly storedId: Hex; readonly origin?: string | undefined },
-): boolean {
-  return secondFactor !== undefined && !secondFactor.passedBy.some((id) => id === storedId || id === origin);
+/**
+ * Whether the account has a second factor that a token has not recently passed.
+ * @param parentId the stored id of the token that was presented to obtain this one. Its pass counts too.
+ */
+export function needsCode({ secondFactor }: Security, storedId: Hex, parentId?: Hex): boolean {
+  return secondFactor !== undefined && !secondFactor.passedBy.some((id) => id === storedId || id === parentId);
 }
 
 /**

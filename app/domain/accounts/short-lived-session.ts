@@ -4,19 +4,12 @@
  */
 
 import { MINUTE_MS } from '../../platform/durations.ts';
-import {
-  isWithinPeriod,
-  PASSWORD_HISTORY_SIGN_IN_MS,
-  type ValidityPeriod,
-} from '../../platform/time/validity-period.ts';
+import { PASSWORD_HISTORY_SIGN_IN_MS, type ValidityPeriod } from '../../platform/time/validity-period.ts';
 
 export const PAIRING_REASON = 'phone_pairing';
 export const PASSWORD_HISTORY_REASON = 'password_history';
 
-/**
- * The `reason` of a login that creates a short-lived session. It is stored as the session's `origin`, and before the
- * second factor as the pending session's `payload`, where no service name can equal it.
- */
+/** The `reason` of a login that creates a short-lived session. */
 export type ShortLivedReason = typeof PAIRING_REASON | typeof PASSWORD_HISTORY_REASON;
 
 /** Counted from the password, even if a second factor follows. */
@@ -46,36 +39,15 @@ const ALLOWED_PATHS: Readonly<Record<ShortLivedReason, readonly string[]>> = {
   [PASSWORD_HISTORY_REASON]: [...COMMON_PATHS, '/v1/oauth/token', '/v1/token'],
 };
 
-/** A session or a pending session. */
-interface SignIn {
-  readonly createdAt: number;
-  readonly origin?: string | undefined;
-  readonly payload?: string | null;
-}
-
 export function isShortLivedReason(reason: string | null | undefined): reason is ShortLivedReason {
   return reason === PAIRING_REASON || reason === PASSWORD_HISTORY_REASON;
 }
 
-/** @returns undefined for an ordinary session */
-export function shortLivedReason({ origin, payload }: SignIn): ShortLivedReason | undefined {
-  const reason = origin ?? payload;
-  return isShortLivedReason(reason) ? reason : undefined;
+export function shortLivedPeriod(reason: ShortLivedReason, createdAt: number): ValidityPeriod {
+  return { startsAt: createdAt, expiresAt: createdAt + SESSION_LIFETIME_MS[reason] };
 }
 
-/** @returns undefined for an ordinary session */
-export function sessionPeriod(signIn: SignIn): ValidityPeriod | undefined {
-  const reason = shortLivedReason(signIn);
-  return reason && { startsAt: signIn.createdAt, expiresAt: signIn.createdAt + SESSION_LIFETIME_MS[reason] };
-}
-
-export function isExpiredShortLivedSession(signIn: SignIn, now: number): boolean {
-  const period = sessionPeriod(signIn);
-  return period !== undefined && !isWithinPeriod(period, now);
-}
-
-/** Whether a session may authenticate a request. @param path relative to the public URL */
-export function mayUseRoute(signIn: SignIn, path: string): boolean {
-  const reason = shortLivedReason(signIn);
-  return reason === undefined || ALLOWED_PATHS[reason].includes(path);
+/** Whether a short-lived session may authenticate a request. @param path relative to the public URL */
+export function mayUseRoute(reason: ShortLivedReason, path: string): boolean {
+  return ALLOWED_PATHS[reason].includes(path);
 }

@@ -9,12 +9,12 @@ import { createLocalJWKSet, errors } from 'jose';
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
-import { shortLivedReason } from '../../domain/accounts/short-lived-session.ts';
 import { parseScopes } from '../../domain/oauth/scopes.ts';
 import { verifyAccessToken } from '../../platform/crypto/access-token-verifier.ts';
 import { liveCredential } from '../../storage/live-tokens.ts';
 import type { AccountReader, Requester } from '../../storage/ports.ts';
 import type { AccountRecord } from '../../storage/records.ts';
+import { shortLivedReason } from '../../storage/token-codec.ts';
 import { type KeysignerClient, KeysignerUnavailable, type PublishedKeys } from '../keysigner/client.ts';
 
 /** The account, client and scopes of a valid access token. */

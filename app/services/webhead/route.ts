@@ -16,7 +16,8 @@ import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { accountLog, limitedLog } from '../../platform/log/log-limit.ts';
 import type { LiveToken, SignInRecord } from '../../storage/live-tokens.ts';
-import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
+import type { SessionRecord } from '../../storage/records.ts';
+import { type OneTimeToken, shortLivedReason } from '../../storage/token-codec.ts';
 import { type AccessTokens, type GrantedAccess, hasAccessToken } from './access-tokens.ts';
 import { requestContext } from './request-context.ts';
 import type { Authenticated, TokenAuthentication } from './token-authentication.ts';
@@ -45,10 +46,10 @@ interface AuthResults {
   readonly sessionOrPending: LiveToken<SignInRecord>;
   readonly pendingOrSession: LiveToken<SignInRecord>;
   readonly accessToken: GrantedAccess;
-  readonly keyFetchToken: LiveToken<OneTimeTokenRecord>;
-  readonly passwordChangeToken: LiveToken<OneTimeTokenRecord>;
-  readonly passwordForgotToken: LiveToken<OneTimeTokenRecord>;
-  readonly accountResetToken: LiveToken<OneTimeTokenRecord>;
+  readonly keyFetchToken: LiveToken<OneTimeToken<'keyFetchToken'>>;
+  readonly passwordChangeToken: LiveToken<OneTimeToken<'passwordChangeToken'>>;
+  readonly passwordForgotToken: LiveToken<OneTimeToken<'passwordForgotToken'>>;
+  readonly accountResetToken: LiveToken<OneTimeToken<'accountResetToken'>>;
 }
 
 interface RouteRequest<Body, Query, Authentication extends RouteAuthentication> {
@@ -243,8 +244,9 @@ function authenticator(
     const { authorization } = headers;
     request.requestContext = requestContext(request, clientAddressDepth);
     const authRequest = { authorization, method, url, clientAddress: request.requestContext.clientAddress };
-    const attach = ({ live, proof }: Authenticated<SignInRecord>) => {
-      if (!mayUseRoute(live.token, path)) throw serviceError('NOT_ALLOWED_FOR_SESSION');
+    const attach = ({ live, proof }: Authenticated<SessionRecord | OneTimeToken>) => {
+      const reason = shortLivedReason(live.token);
+      if (reason !== undefined && !mayUseRoute(reason, path)) throw serviceError('NOT_ALLOWED_FOR_SESSION');
       request.auth = live;
       request.proof = proof;
     };

@@ -17,12 +17,13 @@ import {
   findSignIn,
   isPending,
   type LiveToken,
+  liveDecodedToken,
   liveDeviceToken,
-  liveOneTimeToken,
   type SignInRecord,
 } from '../../storage/live-tokens.ts';
 import type { AccountReader, Requester } from '../../storage/ports.ts';
-import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
+import type { SessionRecord } from '../../storage/records.ts';
+import type { OneTimeToken } from '../../storage/token-codec.ts';
 
 /**
  * The clock skew allowed by default: 20 years. Many clients have wrong clocks, and servers for this protocol have
@@ -63,10 +64,10 @@ export interface TokenAuthentication {
   /** Accepts a refresh token instead of a session. @throws as above */
   sessionOrRefreshToken(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** @throws as above */
-  oneTimeToken(
-    kind: Exclude<TokenKind, 'sessionToken'>,
+  oneTimeToken<Kind extends Exclude<TokenKind, 'sessionToken'>>(
+    kind: Kind,
     request: ClientRequest,
-  ): Promise<Authenticated<OneTimeTokenRecord>>;
+  ): Promise<Authenticated<OneTimeToken<Kind>>>;
   /**
    * Verifies the Hawk payload hash. Bearer requests have none and always pass.
    * @throws ServiceError with errno 110 if the hash is missing, or 109 if it does not match
@@ -169,7 +170,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     },
     oneTimeToken: (kind, request) =>
       authenticate(kind, request, async (storedId, requester) =>
-        liveOneTimeToken(await reader.oneTimeTokenWithAccount(kind, storedId, requester), { now: now() }),
+        liveDecodedToken(kind, await reader.oneTimeTokenWithAccount(kind, storedId, requester), { now: now() }),
       ),
     verifyPayloadHash: ({ authorization = '' }, payload) => {
       if (BEARER.test(authorization)) return;

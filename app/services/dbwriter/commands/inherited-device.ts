@@ -9,11 +9,9 @@ import { holderOf } from '../../../domain/oauth/holders.ts';
 import { SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, DeviceRecord, SessionRecord } from '../../../storage/records.ts';
+import { decodeOrigin } from '../../../storage/token-codec.ts';
 import type { CommandContext } from './context.ts';
 import { issueSession } from './new-tokens.ts';
-
-/** The `origin` of a session that inherited a device. */
-const PASSWORD_CHANGE = 'password-change';
 
 /**
  * Returns the device that the new session should inherit: the device that the calling client registered with a refresh
@@ -32,7 +30,7 @@ export async function findDeviceToInherit(
   if (oldest === undefined) return undefined;
   // Inherit the device if it is on a refresh token (which has a client id), or on a session that itself inherited
   // it.
-  return oldest.session.clientId !== null || oldest.session.origin === PASSWORD_CHANGE ? oldest.device : undefined;
+  return oldest.session.clientId !== null || hasInheritedDevice(oldest.session) ? oldest.device : undefined;
 }
 
 /**
@@ -45,7 +43,7 @@ export async function issueSessionWithDevice(
   options: Parameters<typeof issueSession>[1],
 ): ReturnType<typeof issueSession> {
   if (device === undefined) return issueSession(context, options);
-  const session = await issueSession(context, { ...options, origin: PASSWORD_CHANGE });
+  const session = await issueSession(context, { ...options, origin: { kind: 'inheritedDevice' } });
   const warn = (cause: object) =>
     context.log.warn({ ...cause, uid: device.uid }, 'a device was not kept across a password change');
   try {
@@ -63,10 +61,15 @@ export async function issueSessionWithDevice(
  */
 export async function moveInheritedDevice(
   { store }: CommandContext,
-  { uid, origin, deviceId }: SessionRecord,
+  session: SessionRecord,
   { storedId, scope }: { readonly storedId: string; readonly scope: string },
 ): Promise<void> {
+  const { uid, deviceId } = session;
   const isForSync = scope.split(' ').some((name) => SYNC_SCOPES.includes(name));
-  if (origin === PASSWORD_CHANGE && deviceId !== null && isForSync)
+  if (hasInheritedDevice(session) && deviceId !== null && isForSync)
     await store.updateDevice({ uid, id: deviceId, sessionStoredId: storedId });
+}
+
+function hasInheritedDevice(session: SessionRecord): boolean {
+  return decodeOrigin(session)?.kind === 'inheritedDevice';
 }

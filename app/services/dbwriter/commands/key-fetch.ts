@@ -2,11 +2,11 @@
 
 import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
-import { isExpiredShortLivedSession } from '../../../domain/accounts/short-lived-session.ts';
 import type { SecondFactor } from '../../../domain/accounts/totp.ts';
+import { isExpiredShortLivedSession } from '../../../storage/live-tokens.ts';
+import type { OneTimeToken } from '../../../storage/token-codec.ts';
 import { readAccountWithSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { parseKeyFetchToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
 import { removeUsedRecoveryKey } from './recovery-key.ts';
 
@@ -21,21 +21,18 @@ export async function fetchKeys(
   const { store, now } = context;
   const { request } = input;
   const auth = await authenticateOneTimeToken(context, 'fetchKeys', { kind: 'keyFetchToken', ...input });
-  if (auth === undefined || auth.token.payload === null) return { outcome: 'invalid-token' };
+  const bundle = auth?.token.bundle;
+  if (auth === undefined || bundle === undefined) return { outcome: 'invalid-token' };
   if (!auth.account.verified) return { outcome: 'unverified-account' };
 
   const { token } = auth;
-  const { bundle, waitsFor, isPasswordOnly } = parseKeyFetchToken(token);
   const account = await readAccountWithSecrets(context, auth.account, request);
   if (account === undefined) return { outcome: 'invalid-token' };
   const { secondFactor } = openSecurity(account, context.keyring);
-  if (bypassesSecondFactor({ isPasswordOnly, createdAt: token.createdAt }, secondFactor))
-    return { outcome: 'invalid-token' };
+  if (bypassesSecondFactor(token, secondFactor)) return { outcome: 'invalid-token' };
 
-  // `waitsFor` is the stored id of a session that must be valid for the token to work. It is set if the sign-in needs a
-  // second factor, or if its session expires within minutes.
-  if (waitsFor !== undefined) {
-    const session = await store.sessionWithAccount(waitsFor, request);
+  if (token.waitsFor !== undefined) {
+    const session = await store.sessionWithAccount(token.waitsFor, request);
     // The session is stored only once the user passes the second factor.
     if (session === undefined) return { outcome: 'unverified-account' };
     const isRevoked = session.token.deadAt !== null;
@@ -48,15 +45,9 @@ export async function fetchKeys(
   return isConsumed ? { outcome: 'keys', bundle } : { outcome: 'invalid-token' };
 }
 
-interface IssuedToken {
-  /** True if the region that issued the token knew of no second factor. */
-  readonly isPasswordOnly: boolean;
-  readonly createdAt: number;
-}
-
 /** Whether a key fetch token was issued without a check of the second factor that the account has now. */
 function bypassesSecondFactor(
-  { isPasswordOnly, createdAt }: IssuedToken,
+  { isPasswordOnly, createdAt }: OneTimeToken<'keyFetchToken'>,
   secondFactor: SecondFactor | undefined,
 ): boolean {
   if (secondFactor === undefined) return false;

@@ -14,23 +14,24 @@ import {
   sealWithKeyring,
   storedTokenId,
 } from '../../../domain/accounts/sealing.ts';
-import { isShortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { deriveToken, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
-import type { StoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import type { AccountEvent, AccountRecord, OneTimeTokenRecord, SessionRecord } from '../../../storage/records.ts';
+import {
+  encodeOrigin,
+  encodeToken,
+  type OneTimeToken,
+  type SessionOrigin,
+  type TokenContent,
+} from '../../../storage/token-codec.ts';
 import { type AccountSecrets, CODE_BYTES } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 
 type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
 
-/**
- * Where a credential comes from. {@link SessionRecord} has the details.
- * - `lineage`: the chain of signed-in clients that led to it, if another credential issued it.
- * - `origin`: the authorization code that was exchanged for it, the password change or reset that it came with, or the
- *   reason of a short-lived session.
- * - `passwordOnlyAt`: the time of the original sign-in, if that sign-in passed no second factor.
- */
-type Provenance = Pick<SessionRecord, 'lineage' | 'origin' | 'passwordOnlyAt'>;
+/** Where a credential comes from. {@link SessionRecord} describes `lineage` and `passwordOnlyAt`. */
+interface Provenance extends Pick<SessionRecord, 'lineage' | 'passwordOnlyAt'> {
+  readonly origin?: SessionOrigin | undefined;
+}
 
 interface KeyOptions {
   readonly secrets: AccountSecrets;
@@ -65,7 +66,7 @@ export async function issueSession(
   const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
   const storedId = storedTokenId(tokenId);
   // A key fetch token has no lifetime of its own.
-  const binding = isShortLivedReason(provenance.origin) ? { waitsFor: storedId } : {};
+  const binding = provenance.origin?.kind === 'shortLivedLogin' ? { waitsFor: storedId } : {};
   const keyFetchToken = keys && (await issueKeyFetchToken(context, account, { ...keys, ...binding }));
   const credential = {
     storedId,
@@ -86,17 +87,20 @@ export async function issueSession(
   };
 }
 
+type NewPendingSessionOptions = Pick<NewSessionOptions, 'account' | 'keys'> &
+  Pick<OneTimeToken<'pendingSession'>, 'reason' | 'service'>;
+
 /**
  * Like {@link issueSession}, but the tokens wait for the second factor.
- * @param options `payload` is kept for the completion of the sign-in: see {@link OneTimeTokenRecord}
  * @returns the fields to send to the client
  */
 export async function issuePendingSession(
   context: CommandContext,
-  { account, keys, payload }: Pick<NewSessionOptions, 'account' | 'keys'> & { readonly payload: string | null },
+  { account, keys, reason, service }: NewPendingSessionOptions,
 ): Promise<{ sessionToken: Hex; authAt: number; keyFetchToken?: Hex }> {
   const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
-  const record = buildOneTimeTokenRecord(context, account, { kind: 'pendingSession', tokenId, sealedHawkKey, payload });
+  const content = { kind: 'pendingSession', reason, service } as const;
+  const record = buildOneTimeTokenRecord(context, account, { tokenId, sealedHawkKey, content });
   await context.store.createOneTimeToken(record, account);
   return {
     sessionToken: token,
@@ -144,21 +148,11 @@ export async function storeCredential(
 ): Promise<void> {
   const nullFields = { syncedAt: null, deviceId: null, deadAt: null };
   const commonFields = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...nullFields };
-  await store.createSession({ ...credential, ...commonFields }, { normalizedEmail, events });
-}
-
-/** Creates an OAuth authorization code for a grant. @returns the code in hex */
-export function issueAuthorizationCode(context: TokenDeps, account: TokenOwner, grant: StoredGrant): Promise<Hex> {
-  return issueOneTimeToken(context, account, { kind: 'authorizationCode', payload: JSON.stringify(grant) });
+  const origin = encodeOrigin(credential.origin);
+  await store.createSession({ ...credential, origin, ...commonFields }, { normalizedEmail, events });
 }
 
 type TokenDeps = Pick<CommandContext, 'store' | 'now' | 'random'>;
-
-/**
- * A key fetch token has no tries to count, so its `triesLeft` column stores `isPasswordOnly` instead, as this value or
- * as 0. The flag cannot go into the payload, because older releases would misread it there.
- */
-const PASSWORD_ONLY_FLAG = 1;
 
 /**
  * Creates a key fetch token and a key bundle that only this token can decrypt. With `waitsFor`, the token works only
@@ -174,37 +168,20 @@ export async function issueKeyFetchToken(
   // The key kB is stored wrapped twice, by the client and by the server. Only the client can remove the inner layer.
   const wrapKb = xorBytes(secrets.wrapWrapKb, Buffer.from(wrapwrapKey, 'hex'));
   const bundle = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
-  const payload = waitsFor === undefined ? bundle : `${bundle}.${waitsFor}`;
-  const triesLeft = isPasswordOnly ? PASSWORD_ONLY_FLAG : 0;
-  await context.store.createOneTimeToken(
-    buildOneTimeTokenRecord(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft }),
-    account,
-  );
+  const content = { kind: 'keyFetchToken', bundle, waitsFor, isPasswordOnly } as const;
+  const record = buildOneTimeTokenRecord(context, account, { tokenId, sealedHawkKey, content });
+  await context.store.createOneTimeToken(record, account);
   return token;
 }
 
-/** Reads what {@link issueKeyFetchToken} stored. Tokens from older releases are never marked `isPasswordOnly`. */
-export function parseKeyFetchToken({ payload, triesLeft }: OneTimeTokenRecord) {
-  const [bundle = '', waitsFor] = (payload ?? '').split('.');
-  return { bundle, waitsFor, isPasswordOnly: triesLeft === PASSWORD_ONLY_FLAG };
-}
-
-/** Creates a token that authorizes one password change or reset. @returns the token in hex */
-export function issuePasswordSetToken(
+/** Creates a password change token, a reset token or an OAuth authorization code. @returns the token in hex */
+export async function issueOneTimeToken(
   context: TokenDeps,
   account: TokenOwner,
-  { kind, typedEmail = null }: { kind: 'passwordChangeToken' | 'accountResetToken'; typedEmail?: string | null },
+  content: Extract<TokenContent, { kind: 'passwordChangeToken' | 'accountResetToken' | 'authorizationCode' }>,
 ): Promise<Hex> {
-  return issueOneTimeToken(context, account, { kind, payload: typedEmail });
-}
-
-async function issueOneTimeToken(
-  context: TokenDeps,
-  account: TokenOwner,
-  { kind, payload }: { kind: Exclude<OneTimeTokenRecord['kind'], 'pendingSession'>; payload: string | null },
-): Promise<Hex> {
-  const { token, tokenId, sealedHawkKey } = generateToken(context, kind);
-  const record = buildOneTimeTokenRecord(context, account, { kind, tokenId, sealedHawkKey, payload });
+  const { token, tokenId, sealedHawkKey } = generateToken(context, content.kind);
+  const record = buildOneTimeTokenRecord(context, account, { tokenId, sealedHawkKey, content });
   await context.store.createOneTimeToken(record, account);
   return token;
 }
@@ -225,35 +202,25 @@ export async function issueForgotToken(
   const code = random(CODE_BYTES).toString('hex');
   const encryptionContext = forgotContext(storedTokenId(tokenId));
   const sealed = sealWithKeyring(Buffer.from(token + code, 'hex'), { keyring, random, context: encryptionContext });
-  const payload = `${sealed}.${Buffer.from(typedEmail).toString('hex')}`;
   const record = buildOneTimeTokenRecord(context, account, {
-    kind: 'passwordForgotToken',
     tokenId,
     sealedHawkKey,
-    payload,
-    triesLeft: FORGOT_CODE_TRIES,
+    content: { kind: 'passwordForgotToken', sealedTokenAndCode: sealed, typedEmail, triesLeft: FORGOT_CODE_TRIES },
   });
   await context.store.createOneTimeToken(record, account);
   return { token, code, createdAt: record.createdAt };
 }
 
 /**
- * Decrypts the token and code that {@link issueForgotToken} stored, and returns them in hex with the typed address.
+ * Decrypts the token and code that {@link issueForgotToken} stored, and returns them in hex.
  * @throws SealBroken
  */
-export function decryptForgotPayload(
-  { payload, storedId }: OneTimeTokenRecord,
+export function decryptTokenAndCode(
+  { sealedTokenAndCode, storedId }: OneTimeToken<'passwordForgotToken'>,
   keyring: SealingKeyring,
-): { token: Hex; code: Hex; typedEmail: string | null } {
-  // The payload has three parts, because the sealed value has two of its own: `KEYID.CIPHERTEXT`.
-  const [keyId = '', ciphertext = '', emailHex = ''] = (payload ?? '').split('.');
-  const bytes = openWithKeyring(`${keyId}.${ciphertext}`, { keyring, context: forgotContext(storedId) });
-  return {
-    token: bytes.toString('hex', 0, TOKEN_BYTES),
-    code: bytes.toString('hex', TOKEN_BYTES),
-    // Older releases neither write nor read the address.
-    typedEmail: Buffer.from(emailHex, 'hex').toString() || null,
-  };
+): { token: Hex; code: Hex } {
+  const bytes = openWithKeyring(sealedTokenAndCode, { keyring, context: forgotContext(storedId) });
+  return { token: bytes.toString('hex', 0, TOKEN_BYTES), code: bytes.toString('hex', TOKEN_BYTES) };
 }
 
 function forgotContext(storedId: Hex): string {
@@ -272,20 +239,16 @@ function generateToken(
 }
 
 interface NewOneTimeToken {
-  readonly kind: OneTimeTokenRecord['kind'];
   readonly tokenId: Hex;
   readonly sealedHawkKey: Hex;
-  /** The meaning depends on the kind: see {@link OneTimeTokenRecord}. */
-  readonly payload: string | null;
-  /** Only password forgot tokens and key fetch tokens use this column. @default 0 */
-  readonly triesLeft?: number;
+  readonly content: TokenContent;
 }
 
 function buildOneTimeTokenRecord(
   { now }: Pick<CommandContext, 'now'>,
   { uid, generation }: TokenOwner,
-  { kind, tokenId, sealedHawkKey, payload, triesLeft = 0 }: NewOneTimeToken,
+  { tokenId, sealedHawkKey, content }: NewOneTimeToken,
 ): OneTimeTokenRecord {
   const storedId = storedTokenId(tokenId);
-  return { kind, sealedHawkKey, payload, triesLeft, storedId, uid, generation, createdAt: now(), deadAt: null };
+  return { ...encodeToken(content), sealedHawkKey, storedId, uid, generation, createdAt: now(), deadAt: null };
 }

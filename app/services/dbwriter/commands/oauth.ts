@@ -2,26 +2,22 @@
 
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
-import { PAIRING_REASON, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
+import { PAIRING_REASON } from '../../../domain/accounts/short-lived-session.ts';
 import { storedBearerId } from '../../../domain/accounts/tokens.ts';
-import {
-  checkRedemption,
-  deriveRefreshToken,
-  parseStoredGrant,
-  type StoredGrant,
-} from '../../../domain/oauth/authorization-code.ts';
+import { checkRedemption, deriveRefreshToken, type StoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import { lineageFrom } from '../../../domain/oauth/holders.ts';
 import { isGranted, parseScopes, SESSION_SCOPE } from '../../../domain/oauth/scopes.ts';
 import { createExpiryCheck, type ExpiryCheck } from '../../../platform/time/validity-period.ts';
 import { type LiveToken, liveCredential, liveOneTimeToken, unlessExpired } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { decodeToken, type SessionOrigin, shortLivedReason } from '../../../storage/token-codec.ts';
 import { auditAccount } from '../command-audit.ts';
 import { type CommandContext, sendNotice } from './context.ts';
 import { makeRoomForGrant } from './credential-limits.ts';
 import { moveInheritedDevice } from './inherited-device.ts';
 import { describeDevice } from './new-device-notice.ts';
-import { issueAuthorizationCode, issueRefreshToken, issueSession } from './new-tokens.ts';
+import { issueOneTimeToken, issueRefreshToken, issueSession } from './new-tokens.ts';
 import { authenticateSession } from './proofs.ts';
 import { revoke, revokeIssuedForCode, signOutOthers, signOutTarget } from './sign-out.ts';
 
@@ -50,7 +46,8 @@ export function createOauth(context: CommandContext): OauthCommands {
       if (!account.verified) return { outcome: 'unverified-account' };
       const { storedId: sessionStoredId, createdAt } = token;
       const storedGrant = { ...grant, sessionStoredId, authAt: Math.floor(createdAt / 1000) };
-      return { outcome: 'created', code: await issueAuthorizationCode(context, account, storedGrant) };
+      const code = await issueOneTimeToken(context, account, { kind: 'authorizationCode', grant: storedGrant });
+      return { outcome: 'created', code };
     },
 
     redeemAuthorizationCode: (input) => redeemCode(context, input, expiryCheck),
@@ -108,17 +105,16 @@ async function redeemCode(
 ): Promise<CommandOutcome<'redeemAuthorizationCode'>> {
   const { store, now, sessionIdleMs } = context;
   const kind = 'authorizationCode';
-  // The code's stored id. Credentials issued for the code record it as their origin.
-  const origin = storedBearerId(kind, code);
-  const lookup = await store.oneTimeTokenWithAccount(kind, origin, request);
+  const codeId = storedBearerId(kind, code);
+  const lookup = await store.oneTimeTokenWithAccount(kind, codeId, request);
   if (lookup === undefined) return { outcome: 'unknown-code' };
   auditAccount(lookup.token.uid);
-  const grant = parseStoredGrant(lookup.token.payload);
+  const { grant } = decodeToken(kind, lookup.token);
   const rejection = checkRedemption(grant, redeemer);
   if (lookup.token.deadAt !== null) {
     // The code was already used, so it may have been stolen. Revoke the tokens that were issued for it, but only if the
     // PKCE verifier is correct. Otherwise a code found in browser history would be enough to sign a client out.
-    if (rejection === undefined) await revokeIssuedForCode(context, lookup.token, origin);
+    if (rejection === undefined) await revokeIssuedForCode(context, lookup.token, codeId);
     return { outcome: 'unknown-code' };
   }
   const account = liveOneTimeToken(lookup, { now: now() })?.account;
@@ -134,15 +130,19 @@ async function redeemCode(
     grant,
     issuer,
     token: seed === undefined ? undefined : deriveRefreshToken({ code, seed }),
-    shared: { request, origin, lineage: lineageFrom(issuer, holdsSession === true ? undefined : origin) },
+    shared: {
+      request,
+      origin: { kind: 'parentToken', storedId: codeId },
+      lineage: lineageFrom(issuer, holdsSession === true ? undefined : codeId),
+    },
   });
   const issued = [refresh, newSession].filter((credential) => credential !== undefined);
   if (!(await recheckIssuer(context, { issuer, issued, request }))) return { outcome: 'unknown-code' };
   // Consume the code last, so that the loser of two concurrent redemptions can find and revoke the winner's
   // credentials.
-  if (!(await store.takeOneTimeToken(kind, origin, { deadAt: now() }))) {
+  if (!(await store.takeOneTimeToken(kind, codeId, { deadAt: now() }))) {
     await revoke(context, issued);
-    await revokeIssuedForCode(context, account, origin);
+    await revokeIssuedForCode(context, account, codeId);
     return { outcome: 'unknown-code' };
   }
   await finishPairing(context, { token: issuer, account }, request);
@@ -179,11 +179,8 @@ interface CodeRedemption {
   readonly issuer: SessionRecord;
   /** The refresh token to issue, or undefined for a random one. */
   readonly token: string | undefined;
-  /**
-   * Fields for both new credentials. `origin` is the code's stored id, and `lineage` lists the clients that the
-   * credentials descend from.
-   */
-  readonly shared: { readonly request: RequestContext; readonly origin: string; readonly lineage: string };
+  /** Fields for both new credentials. `lineage` lists the clients that they descend from. */
+  readonly shared: { readonly request: RequestContext; readonly origin: SessionOrigin; readonly lineage: string };
 }
 
 /** Issues the credentials that a code grants: a refresh token (`refresh`), a session (`opened`), both or neither. */

@@ -10,17 +10,13 @@ import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../../domai
 import { openSecurity, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
-import {
-  type AccountRecord,
-  FORCED_RESET_SALT,
-  type OneTimeTokenRecord,
-  type SealedAccountRecord,
-} from '../../../storage/records.ts';
+import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
+import type { OneTimeToken } from '../../../storage/token-codec.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
 import { decryptSecrets, encryptSecrets, sameCode } from './account-secrets.ts';
 import { type CommandContext, tryQueueEmail } from './context.ts';
-import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
+import { decryptTokenAndCode, issueForgotToken, issueOneTimeToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
 
 const KIND = 'passwordForgotToken';
@@ -30,6 +26,7 @@ const KIND = 'passwordForgotToken';
  */
 const MAX_RESEND_AGE_MS = TOKEN_LIFETIME_MS[KIND] / 2;
 
+type ForgotToken = OneTimeToken<typeof KIND>;
 type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' | 'verifyForgotCode'>;
 type MailRequest = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
 
@@ -42,8 +39,6 @@ interface ResetLink {
 }
 
 interface ExchangeOptions {
-  /** The email address as the user typed it. Null if an older release issued the forgot token. */
-  readonly typedEmail: string | null;
   readonly request: CommandInput<'verifyForgotCode'>['request'];
   /**
    * Whether the emailed link should still work after the exchange. The reset page asks for this, so that it can get
@@ -71,8 +66,8 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       const auth = await authenticateOneTimeToken(context, 'resendForgotCode', { kind: KIND, proof, request });
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { account } = auth;
-      const { createdAt, triesLeft } = auth.token;
-      const { token, code, typedEmail } = decryptForgotPayload(auth.token, keyring);
+      const { createdAt, triesLeft, typedEmail } = auth.token;
+      const { token, code } = decryptTokenAndCode(auth.token, keyring);
       const needsNewLink = now() - createdAt > MAX_RESEND_AGE_MS;
       const link: ResetLink = needsNewLink
         ? await issueForgotToken(context, account, typedEmail ?? account.email)
@@ -88,9 +83,9 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       const auth = await authenticateOneTimeToken(context, 'verifyForgotCode', { kind: KIND, proof, request });
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token } = auth;
-      const payload = decryptForgotPayload(token, keyring);
+      const emailed = decryptTokenAndCode(token, keyring);
       // Anyone can request a forgot token for an address. Only the code proves that the caller can read its mailbox.
-      if (!sameCode(payload.code, code)) {
+      if (!sameCode(emailed.code, code)) {
         const updated = await store.spendTry(token.storedId);
         if (updated === undefined) return { outcome: 'invalid-token' };
         return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, now()) };
@@ -98,7 +93,7 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       // The option is read from the signed URL, because older dbwriters reject unknown input fields.
       const query = new URLSearchParams(proof.path.split('?')[1]);
       const keepsLink = query.get('keep') === 'true';
-      return exchangeForResetToken(context, auth, { typedEmail: payload.typedEmail, request, keepsLink });
+      return exchangeForResetToken(context, auth, { request, keepsLink });
     },
   };
 }
@@ -123,8 +118,8 @@ function queueResetEmail(
  */
 async function exchangeForResetToken(
   context: CommandContext,
-  auth: LiveToken<OneTimeTokenRecord>,
-  { typedEmail, request, keepsLink }: ExchangeOptions,
+  auth: LiveToken<ForgotToken>,
+  { request, keepsLink }: ExchangeOptions,
 ): Promise<CommandOutcome<'verifyForgotCode'>> {
   const forgotToken = auth.token;
 
@@ -153,9 +148,9 @@ async function exchangeForResetToken(
   }
 
   // 5. Issue the reset token last, so that a request that lost the race for the forgot token gets none.
-  const accountResetToken = await issuePasswordSetToken(context, currentAccount, {
+  const accountResetToken = await issueOneTimeToken(context, currentAccount, {
     kind: 'accountResetToken',
-    typedEmail,
+    typedEmail: forgotToken.typedEmail,
   });
   const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
   return {
@@ -174,7 +169,7 @@ async function exchangeForResetToken(
  */
 async function redeemForgotToken(
   { store, now }: CommandContext,
-  { storedId, triesLeft }: OneTimeTokenRecord,
+  { storedId, triesLeft }: ForgotToken,
   { keepsLink }: Pick<ExchangeOptions, 'keepsLink'>,
 ): Promise<boolean> {
   if (keepsLink && triesLeft > 0) {

@@ -5,7 +5,7 @@ import { findForgotToken } from '../../../storage/forgot-token-lookup.ts';
 import { auditAccount } from '../command-audit.ts';
 import { sameCode } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { decryptForgotPayload } from './new-tokens.ts';
+import { decryptTokenAndCode } from './new-tokens.ts';
 import { createPasswordForgot } from './password-forgot.ts';
 
 export function createPasswordOtp(context: CommandContext): Pick<AccountWriter, 'sendForgotOtp' | 'checkForgotOtp'> {
@@ -23,10 +23,10 @@ export function createPasswordOtp(context: CommandContext): Pick<AccountWriter, 
       if (found === undefined) return { outcome: 'invalid-token' };
       const { uid, email } = found.account;
       auditAccount(uid);
-      const payload = decryptForgotPayload(found.token, keyring);
+      const emailed = decryptTokenAndCode(found.token, keyring);
       // The token alone proves nothing, because `sendForgotCode` gives one to any caller.
-      if (!sameCode(payload.code, code)) return { outcome: 'wrong-code' };
-      return { outcome: 'correct', uid, typedEmail: payload.typedEmail ?? email };
+      if (!sameCode(emailed.code, code)) return { outcome: 'wrong-code' };
+      return { outcome: 'correct', uid, typedEmail: found.token.typedEmail ?? email };
     },
   };
 }

@@ -2,21 +2,22 @@
 
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
+import type { Hex } from '../../../domain/accounts/hex.ts';
 import { xorBytes } from '../../../domain/accounts/key-bundle.ts';
 import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import {
   type AccountRecord,
   type DeviceRecord,
   isInvited,
-  type OneTimeTokenRecord,
   type SealedAccountRecord,
 } from '../../../storage/records.ts';
+import type { OneTimeToken } from '../../../storage/token-codec.ts';
 import { passwordEvent, verificationEvents } from './account-events.ts';
 import { type AccountSecrets, decryptSecrets, encryptSecrets, rejectWeakVerifier } from './account-secrets.ts';
 import { type CommandContext, CommandRefused, type Notices, withNotices } from './context.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { notifyOfNewDevice } from './new-device-notice.ts';
-import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
+import { issueKeyFetchToken, issueOneTimeToken } from './new-tokens.ts';
 import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
 import { authorizeReset, markRecoveryKeyUsed, removeUsedRecoveryKey, tryRemoveRecoveryKey } from './recovery-key.ts';
 import { authorizePasswordAction, findSecurityRejection, isRecentSignIn } from './security-record.ts';
@@ -43,7 +44,7 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
         account,
         keyOptions(context, { account, secrets, input }),
       );
-      const passwordChangeToken = await issuePasswordSetToken(context, account, { kind: 'passwordChangeToken' });
+      const passwordChangeToken = await issueOneTimeToken(context, account, { kind: 'passwordChangeToken' });
       return { outcome: 'started', keyFetchToken, passwordChangeToken, verified: account.verified };
     },
 
@@ -62,8 +63,15 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
       if (rejection !== undefined) return rejection;
       const keys = { wrapWrapKb: wrapAgain(input.wrapKb, input.password), keysChangedAt: account.keysChangedAt };
       const device = await findDeviceToInherit(context, account, session);
-      const origin = session && isRecentSignIn(session.token, context.now()) ? session.token.storedId : undefined;
-      const update = { kind: 'passwordChange', input, ...keys, device, origin, notices: ['password-changed'] } as const;
+      const parentId = session && isRecentSignIn(session.token, context.now()) ? session.token.storedId : undefined;
+      const update = {
+        kind: 'passwordChange',
+        input,
+        ...keys,
+        device,
+        parentId,
+        notices: ['password-changed'],
+      } as const;
       return (await setPassword(context, { token, account }, update))?.ended ?? { outcome: 'invalid-token' };
     },
 
@@ -88,7 +96,7 @@ async function resetAccount(
     ? { wrapWrapKb: wrapAgain(recovery.wrapKb, password), keysChangedAt: security.recoveryKey?.keysChangedAt }
     : { wrapWrapKb: context.random(KEY_BYTES), keysChangedAt: undefined };
   const notices = resetNotices(account, security, { usesKey: recovery !== undefined });
-  const result = await setPassword(context, auth, { kind: 'reset', input, ...keys, notices, origin: token.storedId });
+  const result = await setPassword(context, auth, { kind: 'reset', input, ...keys, notices, parentId: token.storedId });
   if (result === undefined) return { outcome: 'invalid-token' };
   if (recovery === undefined) await tryRemoveRecoveryKey(context, result.account, request);
   return result.ended;
@@ -119,6 +127,7 @@ function wrapAgain(wrapKb: string, { wrapwrapKey }: PasswordSetInput['password']
   return xorBytes(Buffer.from(wrapKb, 'hex'), Buffer.from(wrapwrapKey, 'hex'));
 }
 
+type PasswordSetToken = OneTimeToken<'passwordChangeToken' | 'accountResetToken'>;
 type PasswordSetInput = Omit<CommandInput<'resetAccount'>, 'proof'>;
 
 interface PasswordUpdate {
@@ -133,8 +142,8 @@ interface PasswordUpdate {
   readonly keysChangedAt: number | undefined;
   /** The device that the new session inherits. */
   readonly device?: DeviceRecord | undefined;
-  /** The token whose passed second factor the new session inherits. */
-  readonly origin: string | undefined;
+  /** The stored id of the token whose passed second factor the new session inherits. */
+  readonly parentId: Hex | undefined;
   readonly notices: Notices<'set'>['kinds'];
 }
 
@@ -146,8 +155,8 @@ interface PasswordUpdate {
  */
 async function setPassword(
   context: CommandContext,
-  { token, account: previous }: { token: OneTimeTokenRecord; account: SealedAccountRecord },
-  { kind, input, wrapWrapKb, keysChangedAt: keptKeysChangedAt, device, origin, notices }: PasswordUpdate,
+  { token, account: previous }: { token: PasswordSetToken; account: SealedAccountRecord },
+  { kind, input, wrapWrapKb, keysChangedAt: keptKeysChangedAt, device, parentId, notices }: PasswordUpdate,
 ) {
   const { store, keyring, now } = context;
   const { password } = input;
@@ -173,7 +182,7 @@ async function setPassword(
   // spelling that was used to request the reset email.
   const spellingFields =
     typedSpelling === undefined
-      ? { spelling: token.payload ?? undefined }
+      ? { spelling: token.kind === 'accountResetToken' ? token.typedEmail : undefined }
       : { spelling: typedSpelling, spellingGeneration: generation };
   const write = store.setPassword(previous, {
     seenGeneration: token.generation,
@@ -186,7 +195,7 @@ async function setPassword(
   return (
     updated && {
       account: updated,
-      ended: await completePasswordSet(context, { account: updated, secrets, input, device, origin }),
+      ended: await completePasswordSet(context, { account: updated, secrets, input, device, parentId }),
     }
   );
 }
@@ -206,7 +215,7 @@ async function verifyAfterReset(
 
 async function completePasswordSet(
   context: CommandContext,
-  { account, secrets, input, device, origin }: KnownPassword & Pick<PasswordUpdate, 'input' | 'device' | 'origin'>,
+  { account, secrets, input, device, parentId }: KnownPassword & Pick<PasswordUpdate, 'input' | 'device' | 'parentId'>,
 ) {
   const { uid, verified } = account;
   if (!input.wantsSession) return { outcome: 'password-set', uid, verified } as const;
@@ -214,7 +223,7 @@ async function completePasswordSet(
     account,
     request: input.request,
     events: [],
-    origin,
+    origin: parentId === undefined ? undefined : { kind: 'parentToken', storedId: parentId },
     keys: input.wantsKeys ? keyOptions(context, { account, secrets, input }) : undefined,
   });
   return { outcome: 'password-set', uid, verified, session: clientFields } as const;

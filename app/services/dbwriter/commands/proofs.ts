@@ -12,7 +12,6 @@ import {
   PAIRING_REASON,
   PASSWORD_HISTORY_REASON,
   type ShortLivedReason,
-  shortLivedReason,
 } from '../../../domain/accounts/short-lived-session.ts';
 import { refreshTokenInHeader } from '../../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../../platform/hawk/header.ts';
@@ -21,14 +20,15 @@ import { pathPrefixOf } from '../../../platform/http/path-prefix.ts';
 import {
   findSignIn,
   type LiveToken,
+  liveDecodedToken,
   liveDeviceToken,
-  liveOneTimeToken,
   liveRefreshToken,
   liveSession,
   type SignInRecord,
 } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
-import type { OneTimeTokenKind, OneTimeTokenRecord, SessionRecord } from '../../../storage/records.ts';
+import type { OneTimeTokenKind, SessionRecord } from '../../../storage/records.ts';
+import { type OneTimeToken, shortLivedReason } from '../../../storage/token-codec.ts';
 import { auditAccount } from '../command-audit.ts';
 import type { CommandContext } from './context.ts';
 
@@ -157,18 +157,18 @@ function matchesCommandRoute(
 }
 
 /** Like {@link authenticateSession}, for one-time tokens. */
-export async function authenticateOneTimeToken(
+export async function authenticateOneTimeToken<Kind extends OneTimeTokenKind>(
   context: CommandContext,
   command: AuthenticatedCommand,
-  { kind, proof, request }: SignedRequest & { kind: OneTimeTokenKind },
-): Promise<(LiveToken<OneTimeTokenRecord> & { tokenId: string }) | undefined> {
+  { kind, proof, request }: SignedRequest & { kind: Kind },
+): Promise<(LiveToken<OneTimeToken<Kind>> & { tokenId: string }) | undefined> {
   const { store, now } = context;
   return authenticateHawk(context, command, proof, async (storedId) =>
-    liveOneTimeToken(await store.oneTimeTokenWithAccount(kind, storedId, request), { now: now() }),
+    liveDecodedToken(kind, await store.oneTimeTokenWithAccount(kind, storedId, request), { now: now() }),
   );
 }
 
-async function authenticateHawk<ValidToken extends LiveToken<SignInRecord>>(
+async function authenticateHawk<ValidToken extends LiveToken<SessionRecord | OneTimeToken>>(
   context: CommandContext,
   command: AuthenticatedCommand | 'touchSession',
   proof: HawkProof,

@@ -13,7 +13,8 @@ import {
   usableRecoveryKey,
 } from '../../../domain/accounts/security.ts';
 import type { Requester } from '../../../storage/ports.ts';
-import type { OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
+import type { SealedAccountRecord } from '../../../storage/records.ts';
+import type { OneTimeToken } from '../../../storage/token-codec.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateOneTimeToken, type SignedRequest } from './proofs.ts';
 import { changeSetting, updateOwnSecurity, updateSecurity } from './security-record.ts';
@@ -52,7 +53,7 @@ export function createRecoveryKeyCommands(context: CommandContext): RecoveryKeyC
 
 interface AuthorizedReset {
   readonly outcome: 'authorized';
-  readonly token: OneTimeTokenRecord;
+  readonly token: OneTimeToken<'accountResetToken'>;
   readonly account: SealedAccountRecord;
   readonly security: Security;
 }
@@ -75,7 +76,7 @@ export async function authorizeReset(
   if (recoveryKeyId !== undefined && key?.idHash !== storedTokenId(recoveryKeyId))
     return { outcome: key === undefined ? 'no-recovery-key' : 'wrong-recovery-key' };
   // Ask for the code last, so that a client can find a mistyped key before it uses up a code.
-  if (needsCode(security, auth.token)) return { outcome: 'code-required' };
+  if (needsCode(security, auth.token.storedId)) return { outcome: 'code-required' };
   return { outcome: 'authorized', token: auth.token, account, security };
 }
 

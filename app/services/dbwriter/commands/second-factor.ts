@@ -8,7 +8,6 @@ import {
   type Security,
   usableRecoveryKey,
 } from '../../../domain/accounts/security.ts';
-import { shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import {
   type CodeAttempt,
   codeBlockSeconds,
@@ -21,6 +20,7 @@ import {
 } from '../../../domain/accounts/totp.ts';
 import { HOUR_MS } from '../../../platform/durations.ts';
 import { isPending, type LiveToken, type SignInRecord } from '../../../storage/live-tokens.ts';
+import { type OneTimeToken, shortLivedReason } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { readAccountWithSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
@@ -37,13 +37,14 @@ type SecondFactorCommands = Pick<
   AccountWriter,
   'securityStatus' | 'createTotp' | 'verifySessionCode' | 'verifyResetCode' | 'destroyTotp' | 'replaceBackupCodes'
 >;
+type CodeSender = SignInRecord | OneTimeToken<'accountResetToken'>;
 type CodeOutcome = CommandOutcome<'verifySessionCode'>;
 
 export function createSecondFactor(context: CommandContext): SecondFactorCommands {
   const { store, keyring, now, random } = context;
 
   const verify = async (
-    { account, token }: LiveToken<SignInRecord>,
+    { account, token }: LiveToken<CodeSender>,
     { kind, code, request }: CommandInput<'verifySessionCode'>,
     holder: 'session' | 'pendingSession' | 'accountResetToken',
   ) => {
@@ -125,7 +126,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
   };
 }
 
-function checkCode(secondFactor: SecondFactor, attempt: CodeAttempt, token: SignInRecord): SecurityUpdate<CodeOutcome> {
+function checkCode(secondFactor: SecondFactor, attempt: CodeAttempt, token: CodeSender): SecurityUpdate<CodeOutcome> {
   const { kind, now } = attempt;
   // A short-lived session soon ends, and the user could then neither sign in nor create new codes.
   if (kind === 'backup' && secondFactor.backupHashes.length === 1 && shortLivedReason(token) !== undefined)

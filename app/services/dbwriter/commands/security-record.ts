@@ -15,6 +15,7 @@ import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SealedAccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { parentTokenId } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { authenticatePassword } from './account-secrets.ts';
 import { type CommandContext, withNotices } from './context.ts';
@@ -116,7 +117,9 @@ export async function changeSetting<Name extends AuthenticatedCommand>(
   if (!account.verified) return { outcome: 'unverified-account' };
   if (!isRecentSignIn(token, context.now())) return { outcome: 'stale-sign-in' };
   return updateOwnSecurity<CommandOutcome<Name>>(context, { account, request: signed.request }, (security) =>
-    needsCode(security, token) ? { result: { outcome: 'code-required' } } : update(security, auth),
+    needsCode(security, token.storedId, parentTokenId(token))
+      ? { result: { outcome: 'code-required' } }
+      : update(security, auth),
   );
 }
 

@@ -2,8 +2,8 @@
 
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
-import { shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import { isPending, type SignInRecord } from '../../../storage/live-tokens.ts';
+import { shortLivedReason } from '../../../storage/token-codec.ts';
 import type { CommandContext } from './context.ts';
 import { fetchKeys } from './key-fetch.ts';
 import { authenticateSession, authenticateSignIn } from './proofs.ts';

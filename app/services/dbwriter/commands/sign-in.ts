@@ -9,9 +9,10 @@
 import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
-import { isShortLivedReason, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
+import { isShortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
-import type { AccountEvent, AccountRecord, OneTimeTokenRecord } from '../../../storage/records.ts';
+import type { AccountEvent, AccountRecord } from '../../../storage/records.ts';
+import type { OneTimeToken, SessionOrigin } from '../../../storage/token-codec.ts';
 import { loginEvents } from './account-events.ts';
 import { authenticatePassword } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
@@ -42,9 +43,12 @@ export async function login(context: CommandContext, input: CommandInput<'login'
   const serviceInEvent = reason === 'signin' ? service : undefined;
 
   if (hasSecondFactor) {
-    // The payload holds what `completePendingSession` needs: the reason of a short-lived session, or else the service.
-    const payload = isShortLived ? reason : (serviceInEvent ?? null);
-    const session = await issuePendingSession(context, { account, keys, payload });
+    const session = await issuePendingSession(context, {
+      account,
+      keys,
+      reason: isShortLived ? reason : undefined,
+      service: serviceInEvent,
+    });
     return { outcome: 'pending-session', session };
   }
 
@@ -54,8 +58,7 @@ export async function login(context: CommandContext, input: CommandInput<'login'
     request,
     keys,
     events,
-    // A short-lived session stores its reason in the field `origin`.
-    origin: isShortLived ? reason : undefined,
+    origin: isShortLived ? { kind: 'shortLivedLogin', reason } : undefined,
     // Like `isPasswordOnly` for the keys, this marks a session that passed no second factor. The account may have one
     // that has not reached this region yet.
     passwordOnlyAt: context.now(),
@@ -70,23 +73,20 @@ export async function login(context: CommandContext, input: CommandInput<'login'
  */
 export async function completePendingSession(
   context: CommandContext,
-  { account, token }: LiveToken<OneTimeTokenRecord>,
+  { account, token }: LiveToken<OneTimeToken<'pendingSession'>>,
   { request, isRetry }: { readonly request: RequestContext; readonly isRetry: boolean },
 ): Promise<boolean> {
   const { store, now } = context;
-  const { kind, storedId, sealedHawkKey } = token;
+  const { kind, storedId, sealedHawkKey, reason, service } = token;
   const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
   if (existing === undefined) {
-    // `login` has stored either the reason of a short-lived session or the service in the token's payload.
-    const reason = shortLivedReason(token);
-    const isShortLived = reason !== undefined;
-    const service = isShortLived ? undefined : (token.payload ?? undefined);
     const events = await prepareSignIn(context, account, { service, request });
     // A short-lived session's lifetime starts when the password was checked. An ordinary session starts now, because it
     // may change security settings only shortly after `createdAt`. That way, a user who was slow to find their last
     // backup code can still create new ones.
-    const start = isShortLived ? { createdAt: token.createdAt, origin: reason } : { createdAt: now() };
-    const credential = { storedId, sealedHawkKey, clientId: null, scope: null, ...start };
+    const createdAt = reason === undefined ? now() : token.createdAt;
+    const origin: SessionOrigin | undefined = reason && { kind: 'shortLivedLogin', reason };
+    const credential = { storedId, sealedHawkKey, clientId: null, scope: null, createdAt, origin };
     await storeCredential(context, account, { credential, request, events });
   }
   // Consume the pending token last, because the client needs it to retry after a failure.

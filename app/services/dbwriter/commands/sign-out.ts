@@ -14,6 +14,7 @@ import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import type { SessionRecord } from '../../../storage/records.ts';
+import { parentTokenId } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import type { CommandContext } from './context.ts';
 
@@ -114,7 +115,7 @@ export function revokeIssuedForCode(
 ): Promise<void> {
   return revokeUntilNoneMatch(context, account, (credentials) =>
     credentials.filter(
-      (credential) => credential.origin === codeStoredId || holderChain(credential).includes(codeStoredId),
+      (credential) => parentTokenId(credential) === codeStoredId || holderChain(credential).includes(codeStoredId),
     ),
   );
 }

@@ -4,20 +4,17 @@ import * as z from 'zod';
 import type { HawkProof, RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
-import {
-  PASSWORD_HISTORY_REASON,
-  sessionPeriod,
-  shortLivedReason,
-} from '../../../domain/accounts/short-lived-session.ts';
+import { PASSWORD_HISTORY_REASON } from '../../../domain/accounts/short-lived-session.ts';
 import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import { ACCESS_TOKEN_SECONDS_MAX } from '../../../domain/oauth/access-token.ts';
 import { decideAccessScope, decideRefreshScope, decideScope } from '../../../domain/oauth/authorization.ts';
-import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../domain/oauth/authorization-code.ts';
+import { checkRedemption, deriveRefreshToken } from '../../../domain/oauth/authorization-code.ts';
 import { requestedScope } from '../../../domain/oauth/clients.ts';
 import { parseScopes, SYNC_SCOPE, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
 import type { ValidityPeriod } from '../../../platform/time/validity-period.ts';
-import { type LiveToken, liveOneTimeToken, liveRefreshToken } from '../../../storage/live-tokens.ts';
+import { type LiveToken, liveDecodedToken, liveRefreshToken, sessionPeriod } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { shortLivedReason } from '../../../storage/token-codec.ts';
 import { defineRoute, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { hex } from '../values.ts';
@@ -127,9 +124,9 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   // Forward a reused code to the dbwriter, which revokes the tokens that were issued for it.
   if (stored !== undefined && stored.token.deadAt !== null)
     await writer.redeemAuthorizationCode({ code, ...redeemer, request: context });
-  const validCode = liveOneTimeToken(stored, { now: now() });
+  const validCode = liveDecodedToken(kind, stored, { now: now() });
   if (validCode === undefined) throw serviceError('UNKNOWN_AUTHORIZATION_CODE');
-  const grant = parseStoredGrant(validCode.token.payload);
+  const { grant } = validCode.token;
   const refusal = checkRedemption(grant, redeemer);
   if (refusal !== undefined) throw serviceError(REDEMPTION_ERRORS[refusal]);
   const sign = (sessionStoredId: string) =>

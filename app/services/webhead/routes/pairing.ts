@@ -6,12 +6,13 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
-import { PAIRING_REASON, SESSION_LIFETIME_MS, shortLivedReason } from '../../../domain/accounts/short-lived-session.ts';
+import { PAIRING_REASON, SESSION_LIFETIME_MS } from '../../../domain/accounts/short-lived-session.ts';
 import { holderChain } from '../../../domain/oauth/holders.ts';
 import { isSameNetwork } from '../../../platform/http/addresses.ts';
 import { liveSession } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { shortLivedReason } from '../../../storage/token-codec.ts';
 import type { PairingMailbox, PairingMailboxes } from '../pairing-mailboxes.ts';
 import { defineRoute, emptyResponse, invalidParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';

@@ -9,7 +9,8 @@ import {
   securityVersion,
   skippedSecondFactor,
 } from '../../../../app/domain/accounts/security.ts';
-import { isExpiredShortLivedSession } from '../../../../app/domain/accounts/short-lived-session.ts';
+import { shortLivedPeriod } from '../../../../app/domain/accounts/short-lived-session.ts';
+import { isWithinPeriod } from '../../../../app/platform/time/validity-period.ts';
 
 test('a security record is bound to its account and its version, which rises even if the clock does not', () => {
   const keyring = { currentKeyId: 'a', keys: new Map([['a', Buffer.alloc(32, 7)]]) };
@@ -34,7 +35,7 @@ test.each([
 test.each([
   ['phone_pairing', 300_000],
   ['password_history', 600_000],
-])('a %s session lasts %d ms, and tolerates a clock that is a minute behind', (origin, lifetimeMs) => {
-  const isExpiredAt = (now: number) => isExpiredShortLivedSession({ origin, createdAt: 0 }, now);
+] as const)('a %s session lasts %d ms, and tolerates a clock that is a minute behind', (reason, lifetimeMs) => {
+  const isExpiredAt = (now: number) => !isWithinPeriod(shortLivedPeriod(reason, 0), now);
   expect([-60_001, -60_000, lifetimeMs - 1, lifetimeMs].map(isExpiredAt)).toEqual([true, false, false, true]);
 });

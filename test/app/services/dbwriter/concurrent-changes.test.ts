@@ -11,6 +11,7 @@ import { markRecoveryKeyUsed, tryRemoveRecoveryKey } from '../../../../app/servi
 import { findSecurityRejection } from '../../../../app/services/dbwriter/commands/security-record.ts';
 import { completePendingSession } from '../../../../app/services/dbwriter/commands/sign-in.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
+import { decodeToken } from '../../../../app/storage/token-codec.ts';
 import { totpCode } from '../../../support/authenticator.ts';
 import { type SeededCredential, type SeededUser, seedUser } from '../../../support/seeded-user.ts';
 import {
@@ -94,7 +95,7 @@ test('signing out all others reaches a device that the list of sessions omits', 
 test('a repeated code does not complete a sign-in whose session has been revoked', async () => {
   const { account } = user;
   await signOut();
-  const token = tokenOf('pendingSession', 1, account, { storedId: session.storedId });
+  const token = decodeToken('pendingSession', tokenOf('pendingSession', 1, account, { storedId: session.storedId }));
   expect(await completePendingSession(fixture.context, { account, token }, { request: CONTEXT, isRetry: true })).toBe(
     false,
   );
@@ -134,7 +135,8 @@ test('a reset neither uses nor removes a recovery key once the key or the passwo
   const account = await user.read();
   const replaced = { recoveryKey: { ...security.recoveryKey, idHash: 'bb' } };
   await user.setSecurity(replaced);
-  const reset = { outcome: 'authorized', account, security, token: tokenOf('accountResetToken', 1, account) } as const;
+  const token = decodeToken('accountResetToken', tokenOf('accountResetToken', 1, account));
+  const reset = { outcome: 'authorized', account, security, token } as const;
   expect(await markRecoveryKeyUsed(fixture.context, reset, { request: CONTEXT, authSalt: '00' })).toEqual({
     outcome: 'wrong-recovery-key',
   });
