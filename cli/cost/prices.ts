@@ -1,7 +1,7 @@
 /** AWS on-demand prices in US dollars, for Linux in us-east-1. */
 
-// `recalled` marks a price that was written from memory, so verify it before you rely on it.
-// Also from memory: us-west-2 and us-east-2 have the same prices, and other regions cost more.
+// `recalled` marks a price that was not checked against AWS's price list, so verify it before you rely on it.
+// Also not checked: us-west-2 and us-east-2 have the same prices, and other regions cost more.
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 
@@ -84,7 +84,10 @@ export const INTERNET_TIERS = [
   { fromGb: 153_700, dollars: 0.05 },
 ] as const;
 
-/** Compute Savings Plans without upfront payment, from memory. They apply to EC2, and not to Aurora or OpenSearch. */
+/**
+ * Compute Savings Plans without upfront payment, not checked against AWS's price list. They apply to EC2, and not to
+ * Aurora or OpenSearch.
+ */
 export const SAVINGS_PLAN_DISCOUNTS = { oneYear: 0.28, threeYears: 0.5 };
 
 export const PRICES = {

@@ -153,7 +153,10 @@ function* syncCapacityLines({ syncCapacity, users }: EnvironmentCost) {
 }
 
 function formatUnitPrice({ price, assumed }: CostLine): string {
-  const notes = [assumed === true ? 'assumed' : '', price.recalled === true ? 'price from memory' : ''];
+  const notes = [
+    assumed === true ? 'assumed' : '',
+    price.recalled === true ? "not checked against AWS's price list" : '',
+  ];
   const noteText = notes.filter((note) => note !== '').join(', ');
   return `${price.dollars} $/${price.per}${noteText === '' ? '' : `  (${noteText})`}`;
 }

@@ -36,7 +36,7 @@ const overwritingConstraint = (label: string, property: string, isList = false):
 
 /**
  * Based on the CloudFormation and service API documentation. The entries for policies, WAF and EC2's one-per-parent
- * resources were written from memory.
+ * resources were not checked against it.
  */
 const CONSTRAINTS: Readonly<Record<string, UniqueConstraint | readonly UniqueConstraint[]>> = {
   'AWS::Backup::BackupVault': uniqueName('BackupVaultName'),
