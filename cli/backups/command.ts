@@ -2,8 +2,7 @@
 
 import { Command } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { importEnvironment } from '../project/options.ts';
-import { requireProjectRoot } from '../project/root.ts';
+import { importEnvironment, requireProject } from '../project/options.ts';
 import type { BoxRestoreOptions } from './box.ts';
 import type { FetchOptions } from './fetch.ts';
 
@@ -26,7 +25,7 @@ function templateCommand(): Command {
     .description('Prints the CloudFormation template, as JSON, that prepares the account in backups.copyToAccount.')
     .argument('<environment>', 'for example prod')
     .action(async (name: string) => {
-      requireProjectRoot('backups template');
+      await requireProject('backups template');
       const environment = await importEnvironment(name);
       console.log((await import('./template.ts')).copiesTemplate(environment));
     });

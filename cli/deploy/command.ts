@@ -2,8 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { integerUpTo, jsonOption } from '../../app/cli/options.ts';
-import { WATCH_MINUTES } from '../plan/step.ts';
-import { requireProjectRoot } from '../project/root.ts';
+import { requireProject, WATCH_MINUTES } from '../project/options.ts';
 import type { DeployOptions, Services } from './context.ts';
 
 const WATCH_SECONDS_MIN = 0;
@@ -47,7 +46,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     .addOption(jsonOption())
     .addHelpText('after', '\nIf it is interrupted or fails, run it again. See docs/aws/deploy.md.')
     .action(async (environment: string, options: DeployOptions) => {
-      requireProjectRoot('deploy');
+      await requireProject('deploy');
       const { runDeployCommand } = await import('./main.ts');
       process.exitCode = await runDeployCommand(environment, options, overrides);
     });

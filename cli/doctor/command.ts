@@ -1,6 +1,5 @@
 /** Defines `picl-idp doctor`, which checks prerequisites that CloudFormation cannot set up. */
 
-import { resolveNs } from 'node:dns/promises';
 import { Command } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
 import { assemblyOption, contactOption, ringOption } from '../project/options.ts';
@@ -19,9 +18,10 @@ export function doctorCommand(): Command {
     .addHelpText('after', '\nExits with code 1 if a check fails.')
     .action(async (environment: string | undefined, options: DoctorOptions) => {
       // Imported lazily to keep `--help` fast.
-      const [{ examine }, { loadEnvironment }] = await Promise.all([
+      const [{ examine }, { loadEnvironment }, { resolveNs }] = await Promise.all([
         import('./examine.ts'),
         import('../project/environments.ts'),
+        import('node:dns/promises'),
       ]);
       const environmentConfig = environment === undefined ? undefined : loadEnvironment(environment);
       process.exitCode = await examine(environmentConfig, options, { output: console, resolveNs });

@@ -3,7 +3,6 @@
 import { Command, Option } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
 import { importEnvironment } from '../project/options.ts';
-import { confirmByName, promptOnTerminal } from '../project/this-process.ts';
 import type { ImportOptions } from './import.ts';
 
 interface JsonOption {
@@ -63,6 +62,7 @@ export function escrowCommand(): Command {
     .action(async (name: string, file: string, options: Omit<ImportOptions, 'file'> & { readonly yes: boolean }) => {
       if (options.replace && !options.yes && !options.dryRun && process.stdin.isTTY) {
         console.error(`--replace makes the current accounts of ${name} unreadable, unless the file has their keyring.`);
+        const { confirmByName, promptOnTerminal } = await import('../project/this-process.ts');
         await confirmByName(promptOnTerminal, 'change', name);
       }
       const { importEscrow } = await import('./import.ts');

@@ -2,11 +2,12 @@
 
 import { type BeforeAfter, pairResources } from '../guard/before-after.ts';
 import { storeChange } from '../guard/store-change.ts';
+import { WATCH_MINUTES } from '../project/options.ts';
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../topology/assembly.ts';
 import { cassandraJoinSteps, cassandraRemoveSteps, cassandraRestartSteps } from './cassandra-steps.ts';
 import { accountSteps, bakeSteps } from './setup-steps.ts';
 import { createStackQueue, isServingStack, type StackQueue } from './stack-queue.ts';
-import { commandStep, followUp, type PlanInput, type Step, stepsOfKind, WATCH_MINUTES } from './step.ts';
+import { commandStep, followUp, type PlanInput, type Step, stepsOfKind } from './step.ts';
 import { auroraSteps, initSteps, migrationSteps, regionRemovalSteps, storeMoveSteps } from './store-steps.ts';
 import {
   renamesSyncNode,

@@ -9,9 +9,6 @@ import type { AssembledStack } from '../topology/assembly.ts';
 import type { SyncNode } from '../topology/stores.ts';
 import type { ReleasesBeforeAfter } from './releases.ts';
 
-/** The slowest service-health alarm needs five failing minutes, and metrics arrive about a minute late. */
-export const WATCH_MINUTES = 6;
-
 /**
  * What the planner knows about one environment. The review infers it from a base commit, and a deploy reads it from the
  * account. The hashes in `before` and `after` are masked, as in snapshots.

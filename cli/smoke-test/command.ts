@@ -3,7 +3,6 @@
 import { Command } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
 import { EXIT_FAILURE } from '../../app/platform/terminal/output.ts';
-import { servingRegions } from '../../regions/derived.ts';
 import { importEnvironment } from '../project/options.ts';
 
 export function smokeTestCommand(): Command {
@@ -16,6 +15,7 @@ export function smokeTestCommand(): Command {
     .action(async (name: string, options: { readonly region?: string; readonly json: boolean }) => {
       const environment = await importEnvironment(name);
       const { runSmokeTest } = await import('./smoke-test.ts');
+      const { servingRegions } = await import('../../regions/derived.ts');
       const serving = servingRegions(environment).map((region) => region.name);
       if (options.region !== undefined && !serving.includes(options.region))
         throw new Error(`--region: got "${options.region}", allowed: ${serving.join(', ')}`);

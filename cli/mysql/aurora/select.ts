@@ -2,7 +2,6 @@
 
 import { Option } from 'commander';
 import type { Endpoint } from '../../../app/cli/options.ts';
-import { servingStore } from '../../../regions/derived.ts';
 import type { Environment, StoreKind } from '../../../regions/schema.ts';
 import { importEnvironment } from '../../project/options.ts';
 
@@ -25,6 +24,8 @@ export async function selectMysql(
 ): Promise<Environment | undefined> {
   if (name === undefined || ring !== undefined) return undefined;
   const environment = await importEnvironment(name);
+  // Imported lazily to keep `--help` fast.
+  const { servingStore } = await import('../../../regions/derived.ts');
   if ((store ?? servingStore(environment)) !== 'mysql') return undefined;
   if (contact !== undefined)
     throw new Error('--contact is for Cassandra: omit it, and the command forwards a port to MySQL itself');

@@ -5,7 +5,7 @@ import { alarmsToWatch, SERVICE_HEALTH_ALARM } from '../../../cli/deploy/alarms.
 import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
 import { readHealth, verifyRegion } from '../../../cli/deploy/health.ts';
 import { isStalled } from '../../../cli/deploy/instance-refreshes.ts';
-import { WATCH_MINUTES } from '../../../cli/plan/step.ts';
+import { WATCH_MINUTES } from '../../../cli/project/options.ts';
 import type { SmokeCheck } from '../../../cli/smoke-test/smoke-test.ts';
 import { objectsIn, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
