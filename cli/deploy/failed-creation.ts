@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CloudFormation, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions } from '../../app/platform/aws/aws.ts';
-import { deleteStacks, describeStack } from '../destroy/delete-stacks.ts';
-import { LEFTOVER_TYPES, type Leftover } from '../destroy/leftovers.ts';
+import { deleteStacks, describeStack } from '../aws/delete-stacks.ts';
 import { isRetained, isRetainedBakeLog } from '../topology/assembly.ts';
 import { listMessage } from './context.ts';
 import { readTemplate, withCloudFormation } from './deployed-stacks.ts';
+import { LEFTOVER_TYPES, type Leftover } from './leftovers.ts';
 
 interface StackLocation {
   readonly name: string;

@@ -45,6 +45,8 @@ const ADMINISTRATOR_CALLS: Readonly<Record<string, readonly string[]>> = {
   // A box makes these calls with its own role.
   'app/box/backup/archive/s3.ts': ['s3:*Upload*'],
   'cli/account-setup/iam.ts': ['iam:CreatePolicy*', 'iam:*PolicyVersion', 'iam:ListPolicyVersions'],
+  'cli/aws/remove-guardduty.ts': ['*'],
+  'cli/deploy/leftovers.ts': ['*'],
   'cli/destroy/': ['*'],
   'cli/doctor/linked-roles.ts': ['iam:CreateServiceLinkedRole'],
   'cli/doctor/shared-images.ts': ['kms:CreateGrant'],

@@ -3,7 +3,7 @@
 import { CfnOutput, Fn, type Stack } from 'aws-cdk-lib';
 import { CfnVPC } from 'aws-cdk-lib/aws-ec2';
 import { CfnTopic } from 'aws-cdk-lib/aws-sns';
-import { deleteStacks } from '../../../cli/destroy/delete-stacks.ts';
+import { deleteStacks } from '../../../cli/aws/delete-stacks.ts';
 import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import type { Build } from '../cli/assembly.ts';
 

@@ -5,9 +5,9 @@
 
 import { CloudFormationClient, DeleteStackCommand, DescribeStackEventsCommand } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions } from '../../app/platform/aws/aws.ts';
-import { findStack } from '../aws/deployed-stack.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
-import { removeGuardDutyResources } from './guardduty.ts';
+import { findStack } from './deployed-stack.ts';
+import { removeGuardDutyResources } from './remove-guardduty.ts';
 
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
 const ATTEMPTS_MAX = 3;

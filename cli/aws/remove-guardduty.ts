@@ -3,9 +3,9 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { DeleteSecurityGroupCommand, DeleteVpcEndpointsCommand, EC2Client } from '@aws-sdk/client-ec2';
 import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { physicalIds } from '../aws/deployed-stack.ts';
-import { findGuardDutyResources } from '../aws/guardduty.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
+import { physicalIds } from './deployed-stack.ts';
+import { findGuardDutyResources } from './guardduty.ts';
 
 /**
  * The maximum number of polls for a deleted VPC endpoint. AWS takes a few minutes to release its network interfaces.
