@@ -1,6 +1,8 @@
-/** Defines `picl-idp operator-policy`, which prints the IAM policy for an environment's operators. */
+/** Defines `picl-idp operator-policy` and `picl-idp deploy-policy`, which generate IAM policies. */
 
 import { Command } from 'commander';
+import { requireProject } from '../project/options.ts';
+import type { DeployPolicyOptions } from './write-policies.ts';
 
 export function operatorPolicyCommand(): Command {
   return new Command('operator-policy')
@@ -15,5 +17,17 @@ export function operatorPolicyCommand(): Command {
       const { operatorPolicy } = await import('./operator-policy.ts');
       const document = operatorPolicy(loadEnvironment(name), { deploys: deploy, qualifier: bootstrapQualifier() });
       console.log(JSON.stringify(document, undefined, 2));
+    });
+}
+
+export function deployPolicyCommand(): Command {
+  return new Command('deploy-policy')
+    .description('Writes the deploy policy and the permissions boundary that the templates need.')
+    .option('--upload <environment>', "create or extend them in this environment's account instead, as deploy does")
+    .option('--json', 'print the result as JSON', false)
+    .action(async (options: DeployPolicyOptions, command: Command) => {
+      await requireProject('deploy-policy');
+      const { runDeployPolicy } = await import('./write-policies.ts');
+      await runDeployPolicy(options, command);
     });
 }

@@ -15,7 +15,7 @@ import { runCli } from '../project/child.ts';
 import { loadEnvironment } from '../project/environments.ts';
 import { existingUser } from '../smoke-test/existing-user.ts';
 import { runSmokeTest } from '../smoke-test/smoke-test.ts';
-import { API_RULE_NAMES } from '../topology/api-rules.ts';
+import { API_RULE_NAMES } from '../topology/api-rule-names.ts';
 import { readAccountState } from './account-state.ts';
 import { type Context, type DeployOptions, DeployRefused, type Outcome, type Services } from './context.ts';
 import { deploy } from './deploy.ts';

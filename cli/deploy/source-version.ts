@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { RELEASES_FOLDER } from '../../regions/releases.ts';
-import { SNAPSHOTS } from '../guard/snapshot.ts';
 import { tryGit } from '../project/git.ts';
-import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../project/recorded-images.ts';
+import { SETTINGS_SNAPSHOT, SNAPSHOTS } from '../project/paths.ts';
+import { RECORDED_IMAGES_FILE } from '../project/recorded-images.ts';
 import { RELEASE_SNAPSHOT } from '../project/release-snapshot.ts';
 import { readOptionalJson } from '../project/root.ts';
 

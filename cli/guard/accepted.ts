@@ -6,9 +6,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryGit } from '../project/git.ts';
+import { ACCEPTED_FILE } from '../project/paths.ts';
 import { BaseRefused } from './base.ts';
-
-export const ACCEPTED_FILE = 'regions/accepted-changes.txt';
 
 export interface AcceptedChanges {
   /** The accepted resources and stacks, as the guard prints them: `STACK/LOGICAL-ID` or `STACK`. */

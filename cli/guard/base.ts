@@ -4,7 +4,8 @@
  */
 
 import { defaultBranch, git, readFilesAt, tryGit } from '../project/git.ts';
-import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
+import { SNAPSHOTS } from '../project/paths.ts';
+import { parseSnapshots, type Snapshots } from './snapshot.ts';
 
 /** Each comparison takes up to a few seconds. */
 const UNPUSHED_BASES_MAX = 20;

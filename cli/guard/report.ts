@@ -1,6 +1,6 @@
 /** Formats the result of `npm run guard` as text. */
 
-import { ACCEPTED_FILE } from './accepted.ts';
+import { ACCEPTED_FILE } from '../project/paths.ts';
 import { type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';
 import type { Refusal } from './refusal.ts';
 import { isPassing, type Verdict } from './verdict.ts';

@@ -3,8 +3,8 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { environmentFaults } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { isSample } from '../project/environments.ts';
+import { ACCEPTED_FILE } from '../project/paths.ts';
 
 /** The samples that a rule does not allow beside the environment, for example because they have the same name. */
 export function conflictingSamples(environment: Environment, listed: readonly Environment[]): readonly Environment[] {

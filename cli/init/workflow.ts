@@ -1,7 +1,7 @@
 /** Generates the GitHub workflow of a new project. */
 
 import { basename, join, relative, resolve } from 'node:path';
-import { SNAPSHOTS } from '../guard/snapshot.ts';
+import { SNAPSHOTS } from '../project/paths.ts';
 import type { Repository } from './repository.ts';
 
 /** The package includes this workflow, and all projects of a repository share one copy of it. */

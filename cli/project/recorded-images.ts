@@ -23,11 +23,7 @@ import {
 } from '../../regions/schema.ts';
 
 export { RECORDED_IMAGES_FILE };
-/**
- * The path of the snapshot of the current release's settings. Templates omit default values, so reviewers see a changed
- * default only in this file.
- */
-export const SETTINGS_SNAPSHOT = 'test/stacks/settings.json';
+
 /** How many images are kept for rollbacks. */
 const IMAGES_KEPT = 3;
 /** As in biome.json. */

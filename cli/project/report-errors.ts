@@ -1,6 +1,5 @@
 /** Prints errors without a stack trace. */
 
-import type { Command } from 'commander';
 import { NotBaked } from '../../lib/machine/not-baked.ts';
 import { EnvironmentsWrong } from '../../regions/environments.ts';
 import { SynthesisFailed } from './app.ts';
@@ -15,9 +14,4 @@ export async function reportConfigErrors(run: () => unknown): Promise<void> {
     process.stderr.write(`${error.message}\n`);
     process.exitCode = 1;
   }
-}
-
-/** Prints an error's message without its stack trace. */
-export async function exitOnError(program: Command, action: Promise<void>): Promise<void> {
-  await action.catch((error: unknown) => program.error(`error: ${error instanceof Error ? error.message : error}`));
 }

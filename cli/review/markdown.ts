@@ -1,9 +1,9 @@
 /** Renders the result of `npm run review` as Markdown, for the terminal or a pull request comment. */
 
-import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import { scriptLines, totalMinutes } from '../plan/step.ts';
+import { ACCEPTED_FILE } from '../project/paths.ts';
 import { type Amounts, type CostChange, sizeOfChange } from './costs.ts';
 import { codeSpan, escapeMarkdown, escapeStrings, singleLine } from './escape.ts';
 import type { CodeRollout } from './images.ts';

@@ -3,6 +3,7 @@
  * `synth` and `deploy` check them, and the CloudFormation emulator rejects a resource that violates one.
  */
 
+import type { ApiRuleName } from './api-rule-names.ts';
 import {
   type AssembledStack,
   asArray,
@@ -19,7 +20,7 @@ import { AMI_PARAMETER_PREFIX, AUTO_SCALING_GROUP } from './instance-groups.ts';
 
 export interface ApiRule {
   /** The name for `--skip-check`. */
-  readonly name: string;
+  readonly name: ApiRuleName;
   /** The page or report that shows AWS enforcing the rule. */
   readonly source: string;
   /** The only operation that AWS rejects. @default - both */
@@ -147,8 +148,6 @@ export const API_RULES: readonly ApiRule[] = [
     }),
   },
 ];
-
-export const API_RULE_NAMES = API_RULES.map(({ name }) => name);
 
 export function findViolations(stacks: readonly AssembledStack[], rules: readonly ApiRule[]): readonly Violation[] {
   return stacks.flatMap((stack) =>

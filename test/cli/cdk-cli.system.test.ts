@@ -111,9 +111,12 @@ describe('with a second environment', () => {
     writeFileSync(contextFile, JSON.stringify(context));
     project.edit('cdk.json', (text) => text.replace('"context": {', '$& "picl-idp:environment": "dev",'));
     const variables = { CDK_CONTEXT_JSON: JSON.stringify(context), CONTEXT_OVERFLOW_LOCATION_ENV: contextFile };
-    expect(await node(['cli/snapshots.ts'], variables)).toMatchObject({ code: 0 });
+    expect(await node(['cli/picl-idp.ts', 'snapshots'], variables)).toMatchObject({ code: 0 });
     expect(read('test/stacks/snapshots/loadtest/us-east-1-services.json')).toContain('Webhead');
     // This replaces the assembly that the commands refused above.
-    expect(await node(['cli/synth.ts'], variables)).toEqual({ code: 0, output: expect.stringMatching(/^loadtest: /m) });
+    expect(await node(['cli/picl-idp.ts', 'synth'], variables)).toEqual({
+      code: 0,
+      output: expect.stringMatching(/^loadtest: /m),
+    });
   });
 });

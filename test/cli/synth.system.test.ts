@@ -13,7 +13,7 @@ import { loadEnvironments } from '../../regions/environments.ts';
 import { bytesOf, checkout, type RunResult, runIn, temporaryFolder } from '../support/stacks/checkout.ts';
 
 const TEST_TIMEOUT_MS = 180_000;
-const SYNTH = ['cli/synth.ts', '--output', 'assembly'];
+const SYNTH = ['cli/picl-idp.ts', 'synth', '--output', 'assembly'];
 const REPORT = 'validation-report.json';
 /** A command that runs a program in an empty network namespace, if the host permits one. CI must permit it. */
 const WITHOUT_NETWORK = [
@@ -84,7 +84,7 @@ test('the validation report has no violations of any severity', () => {
 });
 
 test('an output directory with unrelated files is rejected and left unchanged', () => {
-  const { code, stderr } = runIn(here, ['cli/synth.ts', '--output', 'lib']);
+  const { code, stderr } = runIn(here, ['cli/picl-idp.ts', 'synth', '--output', 'lib']);
   expect(stderr).toContain("option '--output <folder>' argument 'lib' is invalid. Allowed: a folder that is new");
   expect(code).toBe(1);
   expect(bytesOf(join(here, 'lib')).size).toBeGreaterThan(10);

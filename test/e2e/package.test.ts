@@ -16,12 +16,13 @@ const STATIC_IMPORT = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)
 const DYNAMIC_IMPORT = /\bimport\('([^']+)'\)/g;
 /** These need the CDK, an optional peer. Their callers load them lazily, and only in a project. */
 const CHECKOUT_ONLY = [
-  'cli/account-setup/deploy-policy-command.ts',
+  'cli/account-setup/write-policies.ts',
   'cli/backups/template.ts',
   'cli/deploy/main.ts',
+  'cli/guard-command/update-snapshots.ts',
   'cli/images/current-images.ts',
   'cli/init/estimate.ts',
-  ...['destroy', 'guard', 'release', 'review', 'snapshots', 'synth'].map((name) => `cli/${name}.ts`),
+  ...['destroy', 'guard-command', 'review', 'synth'].map((name) => `cli/${name}/main.ts`),
 ];
 
 /** Returns the files and non-builtin packages that the given files import transitively. */

@@ -7,7 +7,8 @@ import { App } from 'aws-cdk-lib';
 // The public API only checks an app while it synthesizes. The plugin behind it takes template files.
 import { PreflightEnforcePlugin } from 'cdk-preflight/lib/private/enforce.js';
 import { BUNDLED_RULES } from 'cdk-preflight/lib/rules.generated.js';
-import { filesBelow, parseSnapshots, SNAPSHOTS } from '../../cli/guard/snapshot.ts';
+import { filesBelow, parseSnapshots } from '../../cli/guard/snapshot.ts';
+import { SNAPSHOTS } from '../../cli/project/paths.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
 /** Each entry ignores one rule on the resources whose logical id matches. */

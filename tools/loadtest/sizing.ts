@@ -67,7 +67,13 @@ export async function priceProduction(mysqlClass?: string): Promise<Evidence['co
   try {
     const { budgetDollarsAMonth } = loadEnvironment(environment);
     const assembly = join(folder, 'assembly');
-    const synthArgs = [...process.execArgv, join(import.meta.dirname, '../../cli/synth.ts'), '--output', assembly];
+    const synthArgs = [
+      ...process.execArgv,
+      join(import.meta.dirname, '../../cli/picl-idp.ts'),
+      'synth',
+      '--output',
+      assembly,
+    ];
     const stacks =
       mysqlClass === undefined || servingStore(loadEnvironment(environment)) === 'mysql'
         ? await promisify(execFile)(process.execPath, synthArgs).then(() => readAssembly(assembly))

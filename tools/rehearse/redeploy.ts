@@ -71,7 +71,8 @@ export async function redeploy(
 function synthesize(): string {
   const command = [
     ...process.execArgv,
-    resolve(import.meta.dirname, '../../cli/synth.ts'),
+    resolve(import.meta.dirname, '../../cli/picl-idp.ts'),
+    'synth',
     '--output',
     SYNTH_OUTPUT_DIRECTORY,
   ];

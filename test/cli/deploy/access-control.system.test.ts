@@ -48,7 +48,9 @@ test('a deploy that would lock out its caller, or that needs an administrator, c
   expect((await deployAs(ADMINISTRATOR_KEY, ...project.assembly('off'))).result).toEqual(DEPLOYED);
   project.edit('regions/single.ts', (source) => source.replace('keepsData:', `${SECURITY} keepsData:`));
   const environment = { CDK_VALIDATION: 'false' };
-  expect(runIn(project.root, ['cli/synth.ts', '--output', 'on'], { environment })).toMatchObject({ code: 0 });
+  expect(runIn(project.root, ['cli/picl-idp.ts', 'synth', '--output', 'on'], { environment })).toMatchObject({
+    code: 0,
+  });
   expect(await deployAs('stranger', '--assembly', 'on')).toMatchObject({
     result: refusal(/^the secrets' resource policies would lock out arn:\S+:user\/moto\./),
     writes: LOCK_WRITES,

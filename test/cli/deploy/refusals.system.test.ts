@@ -54,7 +54,9 @@ describe('a box', () => {
 
     project.edit('lib/machine/policy.ts', (source) => source.replace('Sid: String(index)', "Sid: 'same'"));
     const synth = (...more: string[]) =>
-      runIn(project.root, ['cli/synth.ts', '--output', 'other', ...more], { environment: { CDK_VALIDATION: 'false' } });
+      runIn(project.root, ['cli/picl-idp.ts', 'synth', '--output', 'other', ...more], {
+        environment: { CDK_VALIDATION: 'false' },
+      });
     expect(synth()).toMatchObject({ code: 1, stderr: expect.stringContaining('needs its own Sid') });
     expect(synth('--skip-check', 'topic-policy-sids').code).toBe(0);
   });

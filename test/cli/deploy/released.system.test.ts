@@ -93,7 +93,9 @@ test('from 0.6.0, first without and then with a second storage node', async () =
   await deployReleased(project, mysqltest, 'a597e2b');
   const one = ['--yes', ...project.assembly('one')];
   project.edit('regions/mysqltest.ts', (source) => source.replace('sync: {', 'sync: { nodePerRegion: true,'));
-  expect(runIn(project.root, ['cli/synth.ts', '--output', 'two'], { environment: project.env })).toMatchObject({
+  expect(
+    runIn(project.root, ['cli/picl-idp.ts', 'synth', '--output', 'two'], { environment: project.env }),
+  ).toMatchObject({
     code: 0,
   });
   const two = ['--yes', '--assembly', 'two'];

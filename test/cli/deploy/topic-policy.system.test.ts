@@ -3,7 +3,8 @@
 import { expect, jest, test } from '@jest/globals';
 import { readBaseSnapshots } from '../../../cli/guard/base.ts';
 import { dataLostWith } from '../../../cli/guard/stateful.ts';
-import { API_RULE_NAMES, API_RULES } from '../../../cli/topology/api-rules.ts';
+import { API_RULE_NAMES } from '../../../cli/topology/api-rule-names.ts';
+import { API_RULES } from '../../../cli/topology/api-rules.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { prepareAccount } from '../../../tools/trial/try-deploy.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { parseAddedLines } from '../../../cli/guard/accepted.ts';
 import { findBase, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../../../cli/guard/base.ts';
-import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
+import { SNAPSHOTS } from '../../../cli/project/paths.ts';
 import { commit, git } from '../../support/repository.ts';
 import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
 
@@ -55,7 +55,7 @@ describe('the base commit', () => {
   });
 
   test('is unknown without git, and the guard exits with 2', () => {
-    const { code, stderr } = runIn('.', ['cli/guard.ts'], { environment: { PATH: folder.path } });
+    const { code, stderr } = runIn('.', ['cli/picl-idp.ts', 'guard'], { environment: { PATH: folder.path } });
     expect(stderr).toBe('guard: git is needed to read the base commit, and is not on the PATH. Install it.\n');
     expect(code).toBe(2);
   });

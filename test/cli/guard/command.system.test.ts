@@ -5,7 +5,8 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findBase } from '../../../cli/guard/base.ts';
-import { createSnapshots, filesBelow, SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
+import { createSnapshots, filesBelow } from '../../../cli/guard/snapshot.ts';
+import { SNAPSHOTS } from '../../../cli/project/paths.ts';
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { checkout, type RunResult, runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
@@ -23,7 +24,7 @@ const git = (...parameters: readonly string[]) =>
     stdio: ['ignore', 'pipe', 'ignore'],
   }).trim();
 const run = (program: string, ...parameters: readonly string[]): RunResult =>
-  runIn(root, [`cli/${program}.ts`, ...parameters], { environment });
+  runIn(root, ['cli/picl-idp.ts', program, ...parameters], { environment });
 
 beforeAll(() => {
   checkout(root);

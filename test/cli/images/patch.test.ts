@@ -4,11 +4,10 @@ import { existsSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { mock } from 'node:test';
 import { beforeEach, expect, jest, test } from '@jest/globals';
-import { Command } from 'commander';
 import { currentContentHashes } from '../../../cli/images/current-images.ts';
 import { neededBakes } from '../../../cli/images/needed.ts';
-import { addPatchCommand } from '../../../cli/images/patch.ts';
 import { recordImages } from '../../../cli/images/record.ts';
+import { releaseCommand } from '../../../cli/release-command/command.ts';
 import { imagesOf } from '../../../lib/image/machine-image.ts';
 import { readImagePatch } from '../../../regions/image-patch.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
@@ -17,15 +16,18 @@ import { tempDir } from '../../support/temp-dir.ts';
 const root = tempDir();
 const FILE = join(root, 'regions/image-patch.json');
 for (const part of ['app', 'cli', 'package.json', 'package-lock.json']) symlinkSync(resolve(part), join(root, part));
+// The command takes the temporary folder for the project.
+jest.doMock('../../../cli/project/root.ts', () => ({
+  requireProjectRoot: () => undefined,
+  findDependentProject: () => root,
+}));
 beforeEach(() => rmSync(join(root, 'regions'), { recursive: true, force: true }));
 
 /** @returns the command's output. */
 async function patch(...options: string[]): Promise<string> {
-  const program = new Command()
-    .option('--json', '', false)
+  const program = releaseCommand()
     .exitOverride()
     .configureOutput({ writeErr: () => undefined });
-  addPatchCommand(program, root);
   using write = jest.spyOn(process.stdout, 'write').mockReturnValue(true);
   await program.parseAsync(['patch', ...options], { from: 'user' });
   return write.mock.calls.join('');

@@ -1,7 +1,8 @@
 /** Violates each rule of AWS's APIs with one of our templates, and checks that the unchanged templates pass. */
 
 import { expect, test } from '@jest/globals';
-import { API_RULE_NAMES, API_RULES, explainViolations, findViolations } from '../../../cli/topology/api-rules.ts';
+import { API_RULE_NAMES } from '../../../cli/topology/api-rule-names.ts';
+import { API_RULES, explainViolations, findViolations } from '../../../cli/topology/api-rules.ts';
 import { type AssembledStack, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { hardenedStacks, sharedStacks, stackNamed } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';

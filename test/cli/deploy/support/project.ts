@@ -108,7 +108,7 @@ export async function openProject(environment: Environment) {
   const assembly = (name: string, change = (template: string, _file: string) => template) => {
     if (synthesized === undefined) {
       synthesized = join(root, 'cdk.out');
-      const { code, stderr } = runIn(root, ['cli/synth.ts'], { environment: env });
+      const { code, stderr } = runIn(root, ['cli/picl-idp.ts', 'synth'], { environment: env });
       if (code !== 0) throw new Error(stderr);
     }
     cpSync(synthesized, join(root, name), { recursive: true });

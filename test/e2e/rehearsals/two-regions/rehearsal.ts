@@ -85,7 +85,7 @@ export async function startRehearsal(
   const env = { ...process.env, ...runtimeDirectory };
   // Synthesize the current sources, because `cdk.out` may be stale.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
-  const synth = ['--disable-warning=ExperimentalWarning', 'cli/synth.ts', '--output', assembly];
+  const synth = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'synth', '--output', assembly];
   const synthesized = await runNode(synth, { env, cwd });
   if (synthesized.code !== 0) throw new Error(synthesized.stderr);
   const start = [...COMMAND, '--environment', environment, '--assembly', assembly, ...options];

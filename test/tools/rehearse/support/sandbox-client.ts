@@ -12,7 +12,13 @@ const ASSEMBLY = '.build/cdk.small-sandbox.out';
 
 /** Returns the read-only root file system of the service image, building it if necessary. */
 export async function serviceImage(): Promise<string> {
-  execFileSync(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/synth.ts', '--output', ASSEMBLY]);
+  execFileSync(process.execPath, [
+    '--disable-warning=ExperimentalWarning',
+    'cli/picl-idp.ts',
+    'synth',
+    '--output',
+    ASSEMBLY,
+  ]);
   const images = await prepareImages(stacksOf(readAssembly(ASSEMBLY), 'loadtest'), {
     assembly: ASSEMBLY,
     folder: '.cache/rehearsal/images',

@@ -1,14 +1,12 @@
-/** `npm run synth`: synthesizes and validates the cloud assembly of all environments, then prints a summary. */
+/** Synthesizes and validates the cloud assembly of all environments, then prints a summary. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command, InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
-import { isEntryPoint } from './project/entry-point.ts';
-import { API_RULE_NAMES, explainViolations } from './topology/api-rules.ts';
-import { type AssembledStack, readAssembly } from './topology/assembly.ts';
-import { AssemblyInUse, replaceAssembly } from './topology/assembly-folder.ts';
-import { synthesizeInto } from './topology/synthesize-now.ts';
+import { explainViolations } from '../topology/api-rules.ts';
+import { type AssembledStack, readAssembly } from '../topology/assembly.ts';
+import { AssemblyInUse, replaceAssembly } from '../topology/assembly-folder.ts';
+import { synthesizeInto } from '../topology/synthesize-now.ts';
 
 /**
  * The CDK metadata type for validation findings that are acknowledged (suppressed). Its data maps each finding id to a
@@ -25,34 +23,16 @@ const metadataSchema = z.record(
   ),
 );
 
-interface SynthOptions {
+export interface SynthOptions {
   readonly output: string;
   readonly acknowledged: boolean;
   readonly skipCheck?: readonly string[];
 }
 
-export const program = new Command('picl-idp synth')
-  .description(
-    'Synthesizes and validates the templates of all environments. Needs no AWS account, credentials or network.',
-  )
-  .option('--output <folder>', 'the output folder; an existing assembly is replaced', validateOutputFolder, 'cdk.out')
-  .option('--acknowledged', 'list the acknowledged findings with their reasons', false)
-  .addOption(new Option('--skip-check <names...>', "rules of AWS's APIs not to check").choices(API_RULE_NAMES))
-  .showHelpAfterError('(run picl-idp synth --help for usage)')
-  .action(({ output, acknowledged, skipCheck = [] }: SynthOptions) => {
-    if (!writeAssembly(output, skipCheck)) return;
-    const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
-    process.stdout.write(`${lines.join('\n')}\n`);
-  });
-if (isEntryPoint(import.meta.filename)) await program.parseAsync();
-
-/** @throws InvalidArgumentError if the folder contains other files, which synthesis would delete. */
-function validateOutputFolder(folder: string): string {
-  const isSafeToReplace =
-    !existsSync(folder) || existsSync(join(folder, 'manifest.json')) || readdirSync(folder).length === 0;
-  if (!isSafeToReplace)
-    throw new InvalidArgumentError('Allowed: a folder that is new, is empty or contains an assembly.');
-  return folder;
+export function runSynth({ output, acknowledged, skipCheck = [] }: SynthOptions): void {
+  if (!writeAssembly(output, skipCheck)) return;
+  const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
+  process.stdout.write(`${lines.join('\n')}\n`);
 }
 
 /** @returns whether synthesis succeeded. On failure, sets the exit code and prints the cause to stderr. */

@@ -1,53 +1,38 @@
-/** `picl-idp destroy ENV`: lists what will be deleted and retained, then deletes all of an environment's stacks. */
+/** Lists what will be deleted and retained, then deletes all of an environment's stacks. */
 
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
-import { EXIT_FAILURE, EXIT_OK } from '../app/platform/terminal/output.ts';
-import { explain } from '../app/platform/text/explain.ts';
-import { requireAccount, WrongAccount } from './aws/account.ts';
-import { deleteStacks } from './aws/delete-stacks.ts';
-import { DeployRefused } from './deploy/context.ts';
-import { findStacks, requireNamedRegions, requireTags, searchOtherRegions } from './deploy/environment-stacks.ts';
-import { acquireLock, type Lock } from './deploy/lock.ts';
-import { requireWriterInPrimary } from './destroy/aurora.ts';
-import { removeLogGroups } from './destroy/log-groups.ts';
-import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from './destroy/plan.ts';
-import { isEntryPoint } from './project/entry-point.ts';
-import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './topology/assembly.ts';
-import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
+import { EXIT_FAILURE, EXIT_OK } from '../../app/platform/terminal/output.ts';
+import { explain } from '../../app/platform/text/explain.ts';
+import { requireAccount, WrongAccount } from '../aws/account.ts';
+import { deleteStacks } from '../aws/delete-stacks.ts';
+import { DeployRefused } from '../deploy/context.ts';
+import { findStacks, requireNamedRegions, requireTags, searchOtherRegions } from '../deploy/environment-stacks.ts';
+import { acquireLock, type Lock } from '../deploy/lock.ts';
+import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from '../topology/assembly.ts';
+import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
+import { requireWriterInPrimary } from './aurora.ts';
+import { removeLogGroups } from './log-groups.ts';
+import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from './plan.ts';
 
-interface Options {
+export interface DestroyOptions {
   readonly assembly?: string;
   readonly yes: boolean;
   readonly dryRun: boolean;
   readonly unlock: boolean;
 }
 
-export const program = new Command('picl-idp destroy')
-  .description(
-    'Lists what will be deleted and retained, then deletes all stacks of an environment in reverse dependency order.',
-  )
-  .argument('<environment>', 'for example loadtest')
-  .option('--yes', 'skip the confirmation prompt', false)
-  .option('--dry-run', 'only list what would be deleted and retained', false)
-  .option('--unlock', 'take over the lock of a deploy or destroy that was killed', false)
-  .option('--assembly <folder>', 'use this output of `npx picl-idp synth` instead of the current sources')
-  .addHelpText(
-    'after',
-    '\nSafe to run again after an interruption or a partial failure. Exits with code 0 once no stack is left.',
-  )
-  .action(async (environment: string, options: Options) => {
-    process.exitCode = await destroy(environment, options).catch((error: unknown) => {
-      console.error(
-        `destroy: ${error instanceof DeployRefused ? `cannot delete ${environment}: ` : ''}${explain(error)}`,
-      );
-      return EXIT_FAILURE;
-    });
+/** @returns the exit code. */
+export function runDestroy(environment: string, options: DestroyOptions): Promise<number> {
+  return destroy(environment, options).catch((error: unknown) => {
+    console.error(
+      `destroy: ${error instanceof DeployRefused ? `cannot delete ${environment}: ` : ''}${explain(error)}`,
+    );
+    return EXIT_FAILURE;
   });
-if (isEntryPoint(import.meta.filename)) await program.parseAsync();
+}
 
-async function destroy(environment: string, { assembly, yes, dryRun, unlock }: Options): Promise<number> {
+async function destroy(environment: string, { assembly, yes, dryRun, unlock }: DestroyOptions): Promise<number> {
   const sources = stacksOf(assembly === undefined ? synthesizeWorkingTree() : readAssembly(assembly), environment);
   if (dryRun) return previewDeletion(environment, sources);
   requireUnprotected(sources);

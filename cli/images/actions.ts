@@ -1,14 +1,14 @@
 /**
- * The AMI subcommands of `npm run release`: `bake` builds AMIs, `record` writes their ids to
+ * The AMI subcommands of `picl-idp release`: `bake` builds AMIs, `record` writes their ids to
  * `regions/recorded-images.json`, and `verify` checks the recorded AMIs.
  * There are two kinds of image: `service` for the services, and `ring` for Cassandra.
+ * Each `root` is the project root, which must be the working directory.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EC2Client } from '@aws-sdk/client-ec2';
-import { type Command, InvalidArgumentError, Option } from 'commander';
 import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import { BAKE_COMMAND, isPlaceholderImage, missingImages } from '../../regions/baked-images.ts';
 import {
@@ -22,7 +22,6 @@ import type { RecordedImages } from '../../regions/schema.ts';
 import { runCdk } from '../project/child.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { readRecordedImages } from '../project/recorded-images.ts';
-import { exitOnError } from '../project/report-errors.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { synthesizeInto } from '../topology/synthesize-now.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
@@ -35,40 +34,7 @@ import { type AmisByRegion, recordImages } from './record.ts';
 /** Throws if the stacks must not be deployed. */
 type StackCheck = (stacks: readonly AssembledStack[]) => void;
 
-/** @param root the project root, which must be the working directory. */
-export function addImageCommands(program: Command, root: string, checkStacks: StackCheck): void {
-  program
-    .command('pipelines')
-    .description(
-      'Deploys the release-* stacks, whose pipelines bake the AMIs. Works even if the recorded AMIs are outdated.',
-    )
-    .option('--region <region...>', 'deploy in these regions only')
-    .action(({ region }: { region?: readonly string[] }) =>
-      exitOnError(program, deployPipelines(root, region, checkStacks)),
-    );
-  program
-    .command('bake')
-    .description('Bakes the AMIs in every release region, and records them once they exist in all regions.')
-    .option('--region <region...>', 'bake in these regions only')
-    .addOption(new Option('--environment <name>', 'bake only the AMIs that this environment needs').conflicts('region'))
-    .action(({ region, environment }: { region?: readonly string[]; environment?: string }) =>
-      exitOnError(program, environment === undefined ? bake(root, region) : bakeEnvironment(root, environment)),
-    );
-  program
-    .command('verify')
-    .description('Checks the owner, state and tags of each recorded AMI.')
-    .action(() => exitOnError(program, verify(root)));
-  program
-    .command('record')
-    .description('Records AMIs that were baked elsewhere from the current sources. `bake` records its own AMIs.')
-    .option('--service <region=ami...>', 'the service AMI for each region', parseAmiOption, {})
-    .option('--ring <region=ami...>', 'the Cassandra AMI for each region', parseAmiOption, {})
-    .action((amisByKind: { service: AmisByRegion; ring: AmisByRegion }) =>
-      exitOnError(program, record(root, amisByKind)),
-    );
-}
-
-async function bakeEnvironment(root: string, name: string): Promise<void> {
+export async function bakeEnvironment(root: string, name: string): Promise<void> {
   const locations = neededBakes(root, loadEnvironment(name));
   if (locations.length === 0) printLine(`${name}: nothing to bake`);
   await bakeAndRecord(root, locations, printLine);
@@ -85,7 +51,7 @@ function selectLocations(locations: readonly BakeLocation[], regions?: readonly 
   return locations.filter(({ region }) => regions?.includes(region) ?? true);
 }
 
-async function deployPipelines(
+export async function deployPipelines(
   root: string,
   regions: readonly string[] | undefined,
   checkStacks: StackCheck,
@@ -108,7 +74,7 @@ async function deployPipelines(
   }
 }
 
-async function bake(root: string, regions: readonly string[] | undefined): Promise<void> {
+export async function bakeRegions(root: string, regions: readonly string[] | undefined): Promise<void> {
   const environments = loadEnvironmentsWithoutImages();
   const locations = bakeLocations(environments);
   const selectedLocations = selectLocations(locations, regions);
@@ -133,7 +99,7 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   for (const outcome of outcomes) printLine(outcome);
 }
 
-async function verify(root: string): Promise<void> {
+export async function verifyRecorded(root: string): Promise<void> {
   const recorded = readRecordedImages(root);
   for (const environment of loadEnvironmentsWithoutImages()) {
     const missing = missingImages(recorded, environment);
@@ -148,7 +114,8 @@ async function verify(root: string): Promise<void> {
   }
 }
 
-async function record(root: string, amisByKind: Readonly<Record<ImageKind, AmisByRegion>>): Promise<void> {
+export async function recordAmis(root: string, amisByKind: Readonly<Record<ImageKind, AmisByRegion>>): Promise<void> {
+  for (const kind of IMAGE_KINDS) rejectPlaceholders(kind, amisByKind[kind]);
   const hasAmis = (kind: ImageKind) => Object.keys(amisByKind[kind]).length > 0;
   if (!IMAGE_KINDS.some(hasAmis)) {
     printLine('nothing to record: `bake` records its own AMIs; pass other AMI ids with --service and --ring');
@@ -158,13 +125,12 @@ async function record(root: string, amisByKind: Readonly<Record<ImageKind, AmisB
   for (const kind of IMAGE_KINDS) printLine(`${kind}: ${hasAmis(kind) ? 'recorded' : 'unchanged'}`);
 }
 
-function parseAmiOption(text: string, previous: AmisByRegion): AmisByRegion {
-  const [, region, ami] = /^([a-z0-9-]+)=(ami-[0-9a-f]{8,17})$/.exec(text) ?? [];
-  if (region === undefined || ami === undefined)
-    throw new InvalidArgumentError('It must be REGION=AMI, for example us-east-1=ami-0123456789abcdef0.');
-  if (isPlaceholderImage(ami)) throw new InvalidArgumentError(`${ami} is a placeholder, not an image.`);
-  if (previous[region] !== undefined) throw new InvalidArgumentError(`${region} is given twice.`);
-  return { ...previous, [region]: ami };
+function rejectPlaceholders(kind: ImageKind, amis: AmisByRegion): void {
+  for (const [region, ami] of Object.entries(amis))
+    if (isPlaceholderImage(ami))
+      throw new RangeError(
+        `option '--${kind} <region=ami...>' argument '${region}=${ami}' is invalid. ${ami} is a placeholder, not an image.`,
+      );
 }
 
 function printLine(line: string): void {

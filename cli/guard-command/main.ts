@@ -1,27 +1,25 @@
 /**
- * `npm run guard`: the CI check for infrastructure changes. It fails if a change would lose data or if AWS would reject
- * the change. It compares the working tree with the template snapshots of a *base*: a commit that may be deployed.
+ * The CI check for infrastructure changes. It fails if a change would lose data or if AWS would reject the change.
+ * It compares the working tree with the template snapshots of a *base*: a commit that may be deployed.
  */
 
-import { Command } from 'commander';
-import { ACCEPTED_FILE } from './guard/accepted.ts';
-import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } from './guard/base.ts';
+import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../guard/base.ts';
 import {
   type CommitComparison,
   compareWithCommit,
   compareWithSnapshots,
   withReleaseRefusals,
-} from './guard/compare.ts';
-import { reportLines } from './guard/report.ts';
-import { flaggedNames, isPassing, judge } from './guard/verdict.ts';
-import { releasesAt, releasesInWorkingTree, twoNodeSupportOf } from './plan/releases.ts';
-import { SynthesisFailed } from './project/app.ts';
-import { isEntryPoint } from './project/entry-point.ts';
+} from '../guard/compare.ts';
+import { reportLines } from '../guard/report.ts';
+import { flaggedNames, isPassing, judge } from '../guard/verdict.ts';
+import { releasesAt, releasesInWorkingTree, twoNodeSupportOf } from '../plan/releases.ts';
+import { SynthesisFailed } from '../project/app.ts';
+import { ACCEPTED_FILE } from '../project/paths.ts';
 
 const EXIT_REFUSED = 1;
 const EXIT_NOT_COMPARED = 2;
 
-interface Options {
+export interface GuardOptions {
   readonly base?: string;
   /** Stacks and resources whose findings must not fail the check. */
   readonly accept: readonly string[];
@@ -30,34 +28,18 @@ interface Options {
 
 type BaseComparison = Pick<CommitComparison, 'base' | 'comparison'>;
 
-export const program = new Command('picl-idp guard')
-  .description(
-    "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npx picl-idp review` gives the full report.",
-  )
-  .option(
-    '--base <commit>',
-    'the commit to compare with (default: the merge base with main, and unpushed commits of main)',
-  )
-  .option(
-    '--accept <resources...>',
-    `findings to accept because the loss is intended or you deploy in the required order: STACK/LOGICAL-ID or STACK. For CI, use ${ACCEPTED_FILE}`,
-    [],
-  )
-  .option('--json', 'print JSON', false)
-  .showHelpAfterError('(run picl-idp guard --help for usage)')
-  .action((options: Options) => {
-    try {
-      process.exitCode = guard(options);
-    } catch (error) {
-      if (!(error instanceof BaseRefused || error instanceof SynthesisFailed)) throw error;
-      console.error(`guard: ${error.message}`);
-      process.exitCode = EXIT_NOT_COMPARED;
-    }
-  });
-if (isEntryPoint(import.meta.filename)) program.parse();
+/** Runs the check and prints its report. @returns the exit code. */
+export function runGuard(options: GuardOptions): number {
+  try {
+    return guard(options);
+  } catch (error) {
+    if (!(error instanceof BaseRefused || error instanceof SynthesisFailed)) throw error;
+    console.error(`guard: ${error.message}`);
+    return EXIT_NOT_COMPARED;
+  }
+}
 
-/** Runs the check, prints its report and returns the exit code. */
-function guard(options: Options): number {
+function guard(options: GuardOptions): number {
   const folder = process.cwd();
   const { newest, all } = compareWithBases(options.base, folder);
 
@@ -111,7 +93,7 @@ function addReleaseFindings({ base, comparison }: BaseComparison, folder: string
   return { base, comparison: withReleaseRefusals(comparison, support) };
 }
 
-function printVerdict({ base, comparison }: BaseComparison, { accept, json }: Options): void {
+function printVerdict({ base, comparison }: BaseComparison, { accept, json }: GuardOptions): void {
   const verdict = { base, ...judge(comparison, accept) };
   console.log(json ? JSON.stringify(verdict, null, 1) : reportLines(verdict).join('\n'));
 }

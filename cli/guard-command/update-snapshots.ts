@@ -1,28 +1,23 @@
-/** `picl-idp snapshots`: updates the template and settings snapshots after an intended change. */
+/** Updates the template and settings snapshots after an intended change. */
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { Command } from 'commander';
-import { RELEASE_OF_SOURCES } from '../lib/machine/readable-settings.ts';
-import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from './guard/operator-settings.ts';
-import { createSnapshots, filesBelow, SNAPSHOTS } from './guard/snapshot.ts';
-import { isEntryPoint } from './project/entry-point.ts';
-import { loadEnvironments } from './project/environments.ts';
-import { releaseText, SETTINGS_SNAPSHOT } from './project/recorded-images.ts';
-import { installedReleaseSnapshot, RELEASE_SNAPSHOT } from './project/release-snapshot.ts';
-import { reportConfigErrors } from './project/report-errors.ts';
-import { findDependentProject } from './project/root.ts';
-import { synthesizeWithAddedStacks } from './topology/synthesize-now.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../guard/operator-settings.ts';
+import { createSnapshots, filesBelow } from '../guard/snapshot.ts';
+import { loadEnvironments } from '../project/environments.ts';
+import { SETTINGS_SNAPSHOT, SNAPSHOTS } from '../project/paths.ts';
+import { releaseText } from '../project/recorded-images.ts';
+import { installedReleaseSnapshot, RELEASE_SNAPSHOT } from '../project/release-snapshot.ts';
+import { reportConfigErrors } from '../project/report-errors.ts';
+import { findDependentProject } from '../project/root.ts';
+import { synthesizeWithAddedStacks } from '../topology/synthesize-now.ts';
 
-export const program = new Command('picl-idp snapshots')
-  .description(
-    `Writes the templates and stack settings of all environments to ${SNAPSHOTS}, and all settings with their defaults to ${SETTINGS_SNAPSHOT}.`,
-  )
-  .option('--check', 'write nothing, and exit with code 1 if a snapshot is out of date', false)
-  .action((options: { check: boolean }) => reportConfigErrors(() => updateSnapshots(options)));
-if (isEntryPoint(import.meta.filename)) await program.parseAsync();
+export function runSnapshots({ check }: { readonly check: boolean }): Promise<void> {
+  return reportConfigErrors(() => updateSnapshots(check));
+}
 
-function updateSnapshots({ check }: { readonly check: boolean }): void {
+function updateSnapshots(check: boolean): void {
   const wanted = currentSnapshots();
   const existingPaths = filesBelow(SNAPSHOTS).map((path) => `${SNAPSHOTS}/${path}`);
   let isCurrent = true;

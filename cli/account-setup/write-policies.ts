@@ -1,12 +1,13 @@
-/** `picl-idp deploy-policy`: writes the IAM policies of a deploy to files, or uploads them. */
+/** Writes the IAM policies of a deploy to files, or uploads them. */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import { neededBakes } from '../images/needed.ts';
 import { loadEnvironment } from '../project/environments.ts';
-import { exitOnError, reportConfigErrors } from '../project/report-errors.ts';
+import { exitOnError } from '../project/options.ts';
+import { reportConfigErrors } from '../project/report-errors.ts';
 import { isReleaseStack, stacksOf } from '../topology/assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { boundaryFiles } from './boundary.ts';
@@ -16,20 +17,22 @@ import { explainUnsupportedRoles, requireSupportedRoles } from './unsupported-ro
 
 const UPLOAD_OUTCOMES = { missing: 'created', outdated: 'updated', current: 'unchanged' } as const;
 
-export const program: Command = new Command('picl-idp deploy-policy')
-  .description('Writes the deploy policy and the permissions boundary that the templates need.')
-  .option('--upload <environment>', "create or extend them in this environment's account instead, as deploy does")
-  .option('--json', 'print the result as JSON', false)
-  .action(({ upload, json }: { upload?: string; json: boolean }) =>
-    upload === undefined
-      ? reportConfigErrors(() => writePolicies(json))
-      : exitOnError(program, uploadPolicies(upload, json)),
-  );
+export interface DeployPolicyOptions {
+  /** The environment whose account gets the policies. */
+  readonly upload?: string;
+  readonly json: boolean;
+}
 
-function writePolicies(json: boolean): void {
+/** @param command reports errors, and exits. */
+export function runDeployPolicy({ upload, json }: DeployPolicyOptions, command: Command): Promise<void> {
+  if (upload === undefined) return reportConfigErrors(() => writePolicies(json, command));
+  return exitOnError(command, uploadPolicies(upload, json));
+}
+
+function writePolicies(json: boolean, command: Command): void {
   const stacks = synthesizeWorkingTree();
   const explanation = explainUnsupportedRoles(stacks);
-  if (explanation !== undefined) program.error(`error: ${explanation}`);
+  if (explanation !== undefined) command.error(`error: ${explanation}`);
   const files = { ...deployPolicyFiles(stacks), ...boundaryFiles(stacks) };
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(path), { recursive: true });
