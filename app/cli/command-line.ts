@@ -16,7 +16,8 @@ export async function runCommandLine(description: string, commands: readonly Com
     .showHelpAfterError('(picl-idp --help lists the commands)');
   addGroupedCommands(program, commands);
   redactUsageErrors(program);
-  await program.parseAsync().catch(async (cause: unknown) => {
+  const args = withHelpAsOption(program, process.argv.slice(2));
+  await program.parseAsync(args, { from: 'user' }).catch(async (cause: unknown) => {
     // Imported lazily to keep `--help` fast.
     const { withFix } = await import('../storage/mysql/fixes.ts');
     const { EXIT_CONFIG } = await import('../platform/process/lifecycle.ts');
@@ -24,6 +25,24 @@ export async function runCommandLine(description: string, commands: readonly Com
     console.error(`picl-idp: ${redactArguments(explain(error), process.argv.slice(2))}`);
     process.exitCode = error instanceof Error && PERMANENT_ERRORS.includes(error.name) ? EXIT_CONFIG : 1;
   });
+}
+
+/**
+ * Turns `help COMMAND [SUBCOMMAND...]` into `COMMAND [SUBCOMMAND...] --help`. Commander's own help command ignores
+ * subcommands, and lacks the options of `start`, which the box parses.
+ */
+function withHelpAsOption(program: Command, args: readonly string[]): readonly string[] {
+  if (args[0] !== 'help') return args;
+  // Keep only command names. After another argument, `--help` might be taken for a value, and the command would run.
+  const names: string[] = [];
+  let parent = program;
+  for (const name of args.slice(1)) {
+    const command = parent.commands.find((candidate) => candidate.name() === name);
+    if (command === undefined) break;
+    names.push(name);
+    parent = command;
+  }
+  return names.length === 0 ? args : [...names, '--help'];
 }
 
 function redactUsageErrors(command: Command): void {

@@ -8,7 +8,6 @@ const CHECKOUT_PROGRAM = '../../cli/start.ts';
 
 export function startCommand(): Command {
   return new Command('start')
-    .description('Runs a Firefox Sync server on this host, like npm start. See start --help for options.')
     .helpOption(false)
     .allowUnknownOption()
     .allowExcessArguments()
