@@ -60,7 +60,8 @@ export async function listOrRestoreBox(
 }
 
 function assertIsBoxWithBackups({ name, shape, keepsData }: Environment): void {
-  if (!('oneMachine' in shape)) throw new Error(`${name} is not a box: use picl-idp ring restore or cluster restore`);
+  if (!('oneMachine' in shape))
+    throw new Error(`${name} is not a box: use npx picl-idp ring restore or cluster restore`);
   if (!keepsData) throw new Error(`${name} has no backups, because it does not set keepsData`);
 }
 

@@ -53,7 +53,8 @@ export async function fetchCopies(environment: Environment, options: FetchOption
   const { profile, backup: day, json } = options;
   const { output } = deps;
   const account = secondAccount(environment);
-  if ('oneMachine' in environment.shape) throw new Error(`${name} is a box: use picl-idp backups restore --from-copy`);
+  if ('oneMachine' in environment.shape)
+    throw new Error(`${name} is a box: use npx picl-idp backups restore --from-copy`);
   const regions = selectRegions(environment, options.region);
   const stsRegion = options.region ?? primaryRegion(environment).name;
   await requireAccount({ account, region: stsRegion, profile });

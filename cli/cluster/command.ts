@@ -32,7 +32,7 @@ export function clusterCommand(): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nIf it is interrupted, run it again: completed steps are skipped. See docs/operations/ring-operation.md for how to connect.\nFor a node that lost its volume, use picl-idp ring replace.',
+      '\nIf it is interrupted, run it again: completed steps are skipped. See docs/operations/ring-operation.md for how to connect.\nFor a node that lost its volume, use npx picl-idp ring replace.',
     )
     .action(async (environment: string | undefined, options: InitOptions & StoreOptions) => {
       const mysql = await selectMysql(environment, options);

@@ -33,7 +33,7 @@ export const linkedRolesCheck: Check = {
           const { Roles: roles = [] } = await client.send(list, timeoutOptions());
           if (roles.length > 0) return { subject, verdict: 'ok', detail: `${roles[0]?.RoleName}` };
           if (!fix) {
-            const remedy = `run picl-idp doctor ${environment.name} --fix to create it`;
+            const remedy = `run npx picl-idp doctor ${environment.name} --fix to create it`;
             return { subject, verdict: 'fault', detail: 'does not exist', remedy };
           }
           const create = new iam.CreateServiceLinkedRoleCommand({ AWSServiceName: service });

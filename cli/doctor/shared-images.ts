@@ -42,7 +42,7 @@ async function checkGrant({ environment, fix }: CheckContext, region: string): P
   const keyAccount = bakingAccount(environment);
   const alias = `arn:aws:kms:${region}:${keyAccount}:${SHARED_IMAGE_KEY_ALIAS}`;
   const GranteePrincipal = autoScalingRoleArn(environment.account);
-  const fixCommand = `picl-idp doctor ${environment.name} --fix`;
+  const fixCommand = `npx picl-idp doctor ${environment.name} --fix`;
   const { default: kms } = await import('@aws-sdk/client-kms');
   return withClient(new kms.KMSClient({ region }), async (client): Promise<Finding> => {
     let KeyId: string | undefined;

@@ -38,7 +38,7 @@ async function checkTopic({ environment, fix }: CheckContext, { stack, resource 
     const problem = 'alarms reach nobody, because the topic has no confirmed subscription';
     const Endpoint = environment.operatorsMailbox;
     const confirm = `open the link in AWS's email to ${Endpoint} within 48 hours`;
-    if (!fix) return fault(problem, `${confirm}; picl-idp doctor ${environment.name} --fix sends a new one`);
+    if (!fix) return fault(problem, `${confirm}; npx picl-idp doctor ${environment.name} --fix sends a new one`);
     await client.subscribe({ TopicArn, Protocol: 'email', Endpoint }, timeoutOptions());
     return fault(
       `${problem}; subscribed again just now`,

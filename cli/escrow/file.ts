@@ -44,7 +44,8 @@ export async function writeEscrowFile(path: string, escrow: Escrow, publicKey: s
 /** @throws Error that says which of the two files is wrong, and never includes a secret. */
 export async function readEscrowFile(path: string, keyPath: string): Promise<Escrow> {
   const { data: key } = privateKeySchema.safeParse(tryParseJson(await readSmallFile(keyPath)));
-  if (key === undefined) throw new Error(`--key: got ${keyPath}, allowed: a file that picl-idp escrow keygen wrote`);
+  if (key === undefined)
+    throw new Error(`--key: got ${keyPath}, allowed: a file that npx picl-idp escrow keygen wrote`);
   const algorithms = { keyManagementAlgorithms: [HEADER.alg], contentEncryptionAlgorithms: [HEADER.enc] };
   const { plaintext } = await compactDecrypt(await readSmallFile(path), key, algorithms).catch((cause: unknown) => {
     const reasons = 'it is damaged, is not an escrow file, or was encrypted to another key';

@@ -22,7 +22,7 @@ const RECOVERY_TEXTS: Readonly<Record<Recovery, string>> = {
 };
 const STATE_TEXTS: Partial<Record<PlannedImport['state'], string>> = {
   kept: 'kept, although the file differs',
-  empty: 'not in the file, so picl-idp keys init must generate it',
+  empty: 'not in the file, so npx picl-idp keys init must generate it',
 };
 
 /** @returns the exit code: 0 once every region has the secrets. */

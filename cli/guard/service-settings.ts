@@ -61,7 +61,9 @@ function refuseLowerQuota({ resource, script, oldScripts }: ScriptChange): reado
       resource,
       what: `lowers the Sync quota from ${from} to ${to} MiB`,
       why: 'Users who store more can no longer add data, and their browsers show no error.',
-      way: [`Keep the quota at ${from} MiB, or accept the change if \`picl-idp accounts list\` shows no such user.`],
+      way: [
+        `Keep the quota at ${from} MiB, or accept the change if \`npx picl-idp accounts list\` shows no such user.`,
+      ],
       isBreaking: true,
       isAllowedInRollback: true,
     },

@@ -9,13 +9,13 @@ const COMMENTS: Readonly<Record<string, string>> = {
   regions: "The first region is the primary. Once deployed, never change a network, or a zone's id or slot.",
   signUp: "Anyone can sign up. To prevent that, use 'closed' and send invitations, or replace this with `signUpAllow`.",
   operatorsMailbox: 'Receives alarms and budget notifications.',
-  budgetDollarsAMonth: 'AWS sends an email at 80% of the budget. `picl-idp cost` shows the estimate.',
+  budgetDollarsAMonth: 'AWS sends an email at 80% of the budget. `npx picl-idp cost` shows the estimate.',
   imagesAccount: "The account that bakes the project's AMIs, and shares them with this one.",
   keepsData: 'Data is backed up, and outlives its stacks. `backups` adds copies in a second account and key escrow.',
   'security.trail': "'create' adds a CloudTrail trail. 'existing' relies on the account's or the organization's.",
   'security.roles': 'No other principal can read the secrets, so list every role that deploys, including that of CI.',
   'shape.oneMachine.users':
-    'Further users cannot sync. Before raising it, check the volume with `picl-idp cost --users`.',
+    'Further users cannot sync. Before raising it, check the volume with `npx picl-idp cost --users`.',
   'shape.twoRegions': 'Despite its name, this also configures a single region. Instance counts are per region.',
   'shape.twoRegions.ring': 'The Cassandra nodes. Has no effect without `ringNodes`.',
   'shape.twoRegions.sync':

@@ -65,7 +65,7 @@ function renewCommand(): Command {
 Safe to run again after an interruption.
 Certificates: the CAs do not change, and old certificates stay valid until they expire. Instances load the new ones without
 a restart: Cassandra nodes within 30 minutes, others within a day.
-Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clients fall back to the previous password.
+Passwords: \`npx picl-idp cluster init\` applies them to Cassandra. Until then, clients fall back to the previous password.
 MySQL gets them at once.`,
     )
     .action(async (environment: string | undefined, { passwords, ring, contact, ...options }: RenewCommandOptions) => {

@@ -96,7 +96,8 @@ export async function renewPasswords(
   const roleSecrets: { secret: DeclaredSecret; version: string; isKnown: boolean }[] = [];
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
     const version = (await store.stateOf(secret))?.currentVersion;
-    if (version === undefined) throw new ClusterRefused(`secret ${secret.name} has no value: run picl-idp keys init`);
+    if (version === undefined)
+      throw new ClusterRefused(`secret ${secret.name} has no value: run npx picl-idp keys init`);
     roleSecrets.push({
       secret,
       version,

@@ -52,7 +52,7 @@ function toBackup(snapshot: Snapshot, region: string): Backup | undefined {
   const taggedTime = tags.find(({ Key: key }) => key === BACKUP_TIME_TAG)?.Value;
   if (taggedTime === undefined && snapshot.VolumeId === COPY_VOLUME_ID) {
     console.error(
-      `WARNING: ${id} in ${region} is ignored, because it is a copy without the tag ${BACKUP_TIME_TAG}: run picl-idp backups fetch again, or see docs/operations/ring-restore.md#copies-from-the-other-region`,
+      `WARNING: ${id} in ${region} is ignored, because it is a copy without the tag ${BACKUP_TIME_TAG}: run npx picl-idp backups fetch again, or see docs/operations/ring-restore.md#copies-from-the-other-region`,
     );
     return undefined;
   }

@@ -166,7 +166,9 @@ function commandLine(command: NodeCommandName, parameters: object): string {
 async function runOnInstance(instance: Parameters<typeof runCommand>[0], line: string): Promise<string> {
   return runCommand(instance, line).catch((error: unknown) => {
     if (!(error instanceof CommandFailed && error.message.startsWith(UNKNOWN_COMMAND))) throw error;
-    throw new CommandUnknown("the node's release does not support this command: run picl-idp ring roll to update it");
+    throw new CommandUnknown(
+      "the node's release does not support this command: run npx picl-idp ring roll to update it",
+    );
   });
 }
 

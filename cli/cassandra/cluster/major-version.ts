@@ -14,7 +14,7 @@ export function assertSingleMajorVersion(versions: readonly string[]): void {
   const majors = distinctMajorVersions(versions);
   if (majors.length <= 1) return;
   throw new ClusterRefused(
-    `the cluster runs Cassandra ${majors.join(' and ')}, which cannot stream or exchange schemas: deploy one image for all nodes, and finish with picl-idp ring upgrade`,
+    `the cluster runs Cassandra ${majors.join(' and ')}, which cannot stream or exchange schemas: deploy one image for all nodes, and finish with npx picl-idp ring upgrade`,
   );
 }
 

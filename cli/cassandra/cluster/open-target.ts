@@ -32,6 +32,6 @@ export async function openTarget(options: TargetOptions): Promise<ClusterTarget>
 export function requireSingleTarget({ environment, ring }: Pick<TargetOptions, 'environment' | 'ring'>): void {
   if ((environment === undefined) !== (ring === undefined)) return;
   throw new ClusterRefused(
-    'specify either an environment (--environment ENV for picl-idp region) or --ring FILE, but not both',
+    'specify either an environment (--environment ENV for npx picl-idp region) or --ring FILE, but not both',
   );
 }

@@ -34,7 +34,7 @@ async function readPage(session: Session, cql: string, parameters: readonly unkn
   }).catch((error: unknown) => {
     if (!(error instanceof StoreUnavailable)) throw error;
     throw new ClusterRefused(
-      `the region stays fenced, because the accounts could not be copied to it (${error.message}): check both regions and any witness with picl-idp doctor, then try again`,
+      `the region stays fenced, because the accounts could not be copied to it (${error.message}): check both regions and any witness with npx picl-idp doctor, then try again`,
     );
   });
 }

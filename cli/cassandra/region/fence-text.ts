@@ -46,9 +46,9 @@ export function describeUnfence({ ring, region, remainingRegions }: FenceImpact)
 export function describeRecovery({ region }: FenceImpact, command: string): readonly string[] {
   return [
     `To recover once ${region} is available again:`,
-    `1. start all Cassandra nodes in ${region} (check with picl-idp doctor);`,
-    `2. repair each of them if they were down for more than ${HINT_WINDOW_HOURS} h (picl-idp ring repair);`,
-    `3. picl-idp region unfence ${region} ${command};`,
+    `1. start all Cassandra nodes in ${region} (check with npx picl-idp doctor);`,
+    `2. repair each of them if they were down for more than ${HINT_WINDOW_HOURS} h (npx picl-idp ring repair);`,
+    `3. npx picl-idp region unfence ${region} ${command};`,
     `4. restore traffic ("Fail back" in docs/runbook.md).`,
   ];
 }

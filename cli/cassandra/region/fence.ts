@@ -191,7 +191,7 @@ async function requireRegionUp(session: CqlSession, region: string, plan: Cluste
 async function readImpact(session: CqlSession, region: string, plan: ClusterPlan): Promise<FenceImpact> {
   const claims = await readReplication(session, 'picl_claims');
   if (claims?.strategy !== 'data-centres')
-    throw new ClusterRefused('the cluster has no schema: run picl-idp cluster init');
+    throw new ClusterRefused('the cluster has no schema: run npx picl-idp cluster init');
   const others = servingRegions(plan).filter((name) => name !== region);
   return { ring: plan.name, region, remainingRegions: others, claimsReplication: claims.replicas };
 }

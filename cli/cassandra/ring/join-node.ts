@@ -44,7 +44,7 @@ export async function joinNode(
         // The new volume is empty, so a volume with data means that the old, terminating instance responded.
         if (volumeState === 'has-rows' || volumeState === 'restored') return 'the attached volume still has data';
         throw new ClusterRefused(
-          `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,
+          `the release on ${name} cannot join a cluster that has data: run npx picl-idp ring roll to update it`,
         );
       },
     );

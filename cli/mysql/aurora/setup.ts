@@ -38,7 +38,7 @@ export class NotInitialized extends Error {
 
 /** Connects as the operator. @throws NotInitialized, or an Error that names the endpoint. */
 export async function logInToWriter(
-  { name, url, login, initCommand = 'picl-idp cluster init ENV --store mysql' }: WriterEndpoint,
+  { name, url, login, initCommand = 'npx picl-idp cluster init ENV --store mysql' }: WriterEndpoint,
   cleanup: AsyncDisposableStack,
 ): Promise<SqlConnection> {
   const connection = connectAsOperator(url, login, STATEMENT_TIMEOUT_MS);

@@ -72,7 +72,9 @@ export function createRdsMoves(
     moveWriter: async (from, mayLoseData) => {
       await refresh();
       if (state.moving?.mayLoseData && !state.moving.isCancelling && !mayLoseData)
-        throw new Error(`a failover to ${state.moving.to} is in progress: complete it with picl-idp region promote`);
+        throw new Error(
+          `a failover to ${state.moving.to} is in progress: complete it with npx picl-idp region promote`,
+        );
       await move(from, mayLoseData).catch((cause: unknown) => {
         if (!mayLoseData) throw cause;
         throw new Error('the failover did not complete (if RDS keeps refusing it, add --detach)', { cause });

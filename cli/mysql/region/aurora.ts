@@ -39,7 +39,7 @@ export async function openAuroraTopology(
     throw new Error(`the cluster in ${target} is not part of the global database: ${REBUILD_ADVICE}`);
   if (!isMember(target) && !detach && access.database.writerRegion !== target)
     throw new Error(
-      `the cluster in ${target} is not part of the global database: to make it the writer anyway, run picl-idp region promote --detach`,
+      `the cluster in ${target} is not part of the global database: to make it the writer anyway, run npx picl-idp region promote --detach`,
     );
   if (detach && access.database.writerRegion !== target)
     print(

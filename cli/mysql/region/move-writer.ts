@@ -85,7 +85,7 @@ export async function promote(region: string, deps: Deps): Promise<Result> {
   );
   print('Second factors, used codes, recovery keys and operator locks can go back to that time.');
   if (isReachable && !target.isWritable)
-    print(`${from} is reachable: picl-idp region switchover ${region} would lose nothing.`);
+    print(`${from} is reachable: npx picl-idp region switchover ${region} would lose nothing.`);
   await confirmByName(prompt, 'promote', region);
   await topology.failover({ from, to: region, isReachable });
   const sequences = await skipSequences(region, target, deps);

@@ -47,7 +47,7 @@ function subcommand(verb: 'init' | 'migrate', description: string): Command {
     .argument('<environment>', 'for example prod')
     .option('--region <region>', 'only the node in this region')
     .addOption(jsonOption())
-    .addHelpText('after', '\nSafe to run again. `picl-idp deploy` runs it when it is needed.')
+    .addHelpText('after', '\nSafe to run again. `npx picl-idp deploy` runs it when it is needed.')
     .action(async (name: string, options: { readonly json: boolean; readonly region?: string }) => {
       const environment = await importEnvironment(name);
       const { setUpSyncAndPrint } = await import('./setup.ts');

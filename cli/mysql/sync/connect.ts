@@ -69,7 +69,7 @@ export async function reachSyncDatabase(
     url: `mysql://${address}/${SYNC_DATABASE}`,
     isTunneled,
     login: { ...operator, serverName: host },
-    initCommand: `picl-idp sync init ${name}`,
+    initCommand: `npx picl-idp sync init ${name}`,
     region,
     node: sync.nodeUrl,
     serviceLogin: () => readLogin('syncstorage'),

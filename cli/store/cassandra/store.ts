@@ -55,7 +55,7 @@ export async function openClusterStore(
     clock: { now: Date.now, sleep: (ms) => (Date.now() < deadline ? sleep(ms) : Promise.reject(busy)) },
     onWaiting: (reason) => onNotice(`waiting for up to ${LOCK_WAIT_MS / 1000} s: ${reason}`),
   });
-  if (lock === undefined) throw new Error(`the nodes of ${name} disagree on the schema: run picl-idp ring status`);
+  if (lock === undefined) throw new Error(`the nodes of ${name} disagree on the schema: run npx picl-idp ring status`);
   // If the release fails, the lock expires.
   cleanup.defer(() => lock.release(false).catch(() => undefined));
   const hosts = cleanup.adopt(target.openHosts(), (opened) => opened.close());

@@ -76,7 +76,7 @@ async function targetNodesBeforeMove(options: SyncMoveOptions, marker: MoveMarke
   const targetNodes = listedNodes.filter((listed) => databases.has(listed.node));
   const syncNode = marker.syncNode ?? targetNodes.find((listed) => listed.node === node);
   if (syncNode === undefined)
-    throw new Error(`${node} is not a storage node of ${target.name}: run picl-idp sync init ENV`);
+    throw new Error(`${node} is not a storage node of ${target.name}: run npx picl-idp sync init ENV`);
   const otherSyncNodes = marker.otherSyncNodes ?? targetNodes.filter((listed) => listed.node !== node);
   return { syncNode, otherSyncNodes };
 }

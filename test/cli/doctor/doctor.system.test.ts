@@ -149,7 +149,7 @@ test('--fix creates only the service-linked roles and is idempotent', async () =
   expect(await countServiceLinkedRoles()).toBe(0);
   const subject = 'service-linked role of opensearchservice.amazonaws.com';
   const missing = await diagnose(subject);
-  expect(missing?.remedy).toBe('run picl-idp doctor prod --fix to create it');
+  expect(missing?.remedy).toBe('run npx picl-idp doctor prod --fix to create it');
   expect(await diagnose(subject, { fix: true })).toMatchObject({
     verdict: 'ok',
     detail: expect.stringMatching(/, just created$/),

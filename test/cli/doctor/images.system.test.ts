@@ -41,7 +41,7 @@ test('staging needs the key and then a grant, which --fix creates once', async (
   const kms = new KMSClient({ region: 'us-east-1' });
   const KeyId = (await kms.send(new CreateKeyCommand())).KeyMetadata?.KeyId;
   await kms.send(new CreateAliasCommand({ AliasName: 'alias/picl-idp-release-images', TargetKeyId: KeyId }));
-  expect(await check(false)).toMatchObject([{ verdict: 'fault', remedy: 'picl-idp doctor staging --fix' }]);
+  expect(await check(false)).toMatchObject([{ verdict: 'fault', remedy: 'npx picl-idp doctor staging --fix' }]);
   expect(await check(true)).toMatchObject([{ verdict: 'ok', detail: 'Auto Scaling has a grant, created now' }]);
   expect(await check(true)).toMatchObject([{ verdict: 'ok', detail: 'Auto Scaling has a grant' }]);
   const { Grants: grants = [] } = await kms.send(new ListGrantsCommand({ KeyId }));

@@ -38,7 +38,9 @@ test('only the private key opens an export, and only for its own environment', a
   );
   await createKeyFile(otherKey);
   expect((await escrow('verify', file, '--key', otherKey)).stderr).toContain('was encrypted to another key');
-  expect((await escrow('verify', key, '--key', file)).stderr).toContain('allowed: a file that picl-idp escrow keygen');
+  expect((await escrow('verify', key, '--key', file)).stderr).toContain(
+    'allowed: a file that npx picl-idp escrow keygen',
+  );
   writeFileSync(file, readFileSync(file, 'utf8').slice(0, -5));
   expect((await escrow('verify', file, '--key', key)).stderr).toContain('it is damaged');
 });

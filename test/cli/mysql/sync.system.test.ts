@@ -109,7 +109,7 @@ test('an environment without sync is rejected', () =>
 
 test('sync init creates the schema for an instance that is already running, and registers the node', async () => {
   const { readSchema } = await import('../../../cli/deploy/schema.ts');
-  await expect(readSchema(PROD, 'sync')).rejects.toThrow('is not initialized: run picl-idp sync init prod');
+  await expect(readSchema(PROD, 'sync')).rejects.toThrow('is not initialized: run npx picl-idp sync init prod');
   expect(await doctorVerdicts()).toEqual(['fault', 'ok', 'fault']);
   expect(await setUp(true)).toBe(
     `prod: ran 0001-records, 0002-owners, 0003-leases\nprod: the node ${NODE} is registered and open\n`,

@@ -271,7 +271,7 @@ test('refuses a target without its node or with an active user, and a box whose 
   const box = await createBox();
   const target = await deploy();
   const other = sqliteStore();
-  await expect(run(box, other)).rejects.toThrow('run picl-idp sync init');
+  await expect(run(box, other)).rejects.toThrow('run npx picl-idp sync init');
   await asDbwriter(other, async (store) => {
     await store.addNode(SYNC_SERVICE, { node: CLUSTER_NODE, capacity: 1 });
     await assignUser(store, 'active', { node: CLUSTER_NODE });

@@ -21,7 +21,7 @@ export async function findNewNodes({
     (status) => status?.operationMode === 'NORMAL' && status.keyspaces.includes('picl_claims'),
   );
   if (clusterStatus === undefined) {
-    throw new ClusterRefused('no initialized node responds: to create a cluster, run picl-idp cluster init');
+    throw new ClusterRefused('no initialized node responds: to create a cluster, run npx picl-idp cluster init');
   }
   return groupByStartOrder(plan, 1)
     .flat()

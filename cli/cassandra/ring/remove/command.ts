@@ -66,6 +66,6 @@ function planRegionRemoval(region: string, options: OperationOptions, context: C
     skipLock: true,
     downNodes: lostNodes,
     run: (context) => removeRegion(region, context),
-    outcome: () => `removed ${region}: use picl-idp ring add to rebuild it or to add another region`,
+    outcome: () => `removed ${region}: use npx picl-idp ring add to rebuild it or to add another region`,
   };
 }

@@ -53,13 +53,13 @@ export async function removeRegion(region: string, context: OperationContext): P
   const remainingNodes = plan.nodes.filter((node) => !lostNodes.includes(node));
   // Require a fence. If the region is added again later, the fence keeps its services from serving incomplete data.
   if (activeFence(await session.read(SELECT_FENCES), servingRegions(plan))?.region !== region)
-    throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
+    throw new ClusterRefused(`${region} is not fenced: run npx picl-idp region fence ${region} first`);
   await requireHealthyPeers(remainingNodes, { ...context, name: region });
   const { live } = await hosts.runCommand(requireFirstNode(remainingNodes), 'status');
   const alive = lostNodes.filter(({ address }) => live.includes(address)).map(({ name }) => name);
   if (alive.length > 0)
     throw new ClusterRefused(
-      `${region} is not lost, because peers see ${alive.join(', ')} up: use picl-idp ring replace for single nodes`,
+      `${region} is not lost, because peers see ${alive.join(', ')} up: use npx picl-idp ring replace for single nodes`,
     );
   // An LWT is accepted by four replicas, and three of them may be in the lost region. Repair before dropping that
   // region's replicas, so that the surviving copy reaches the other nodes. If too few replicas remain for a global

@@ -64,7 +64,7 @@ export async function restoreCluster(
       step: name,
       title: name,
       state: 'warning',
-      detail: 'this node was added after the backup: run picl-idp ring add to add it again',
+      detail: 'this node was added after the backup: run npx picl-idp ring add to add it again',
     });
 }
 

@@ -83,7 +83,9 @@ function planNodeRestore(
   const node = findNode(context.plan, name);
   const backup = backupSet.backups.get(name);
   if (backup === undefined)
-    throw new ClusterRefused(`${backupSet.name} has no backup of ${name}: use picl-idp ring replace, which needs none`);
+    throw new ClusterRefused(
+      `${backupSet.name} has no backup of ${name}: use npx picl-idp ring replace, which needs none`,
+    );
   return {
     announcement: [
       `${name} will be restored from its backup of ${formatBackupTime(backup.at)}. Expect ten minutes on AWS, plus one per GiB.`,
@@ -155,6 +157,6 @@ async function planClusterRestore(
         open: (members) => openRestored({ ...context, plan: members }, { at: backupSet.at, thoughUnrecorded }),
       }),
     outcome: () =>
-      `restored to ${backupSet.name}: reapply later changes to storage nodes and fences, then run picl-idp doctor`,
+      `restored to ${backupSet.name}: reapply later changes to storage nodes and fences, then run npx picl-idp doctor`,
   };
 }

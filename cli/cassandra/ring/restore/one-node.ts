@@ -22,7 +22,7 @@ import { awaitStep } from '../steps.ts';
 import { describeUnhealthy, readStatusDuringStartup } from '../survey.ts';
 import { assertNoUnfinishedRestore, isAtStage, prepareVolumes, readRestoreState, switchVolume } from './volumes.ts';
 
-const ALTERNATIVES = 'choose a newer backup, or use picl-idp ring replace --new-volume, which needs none';
+const ALTERNATIVES = 'choose a newer backup, or use npx picl-idp ring replace --new-volume, which needs none';
 
 /**
  * Resumable: progress is derived from the resume state and the node's volume.
@@ -109,7 +109,7 @@ async function readHostId(
   if (hostId !== undefined) return hostId;
   throw new ClusterRefused(
     statuses.some(({ hostIds }) => hostIds !== undefined)
-      ? `${node.name} is not a cluster member: use picl-idp ring add`
-      : "the release on the other nodes cannot verify the backup's host ID: use picl-idp ring replace --new-volume, which needs no backup",
+      ? `${node.name} is not a cluster member: use npx picl-idp ring add`
+      : "the release on the other nodes cannot verify the backup's host ID: use npx picl-idp ring replace --new-volume, which needs no backup",
   );
 }

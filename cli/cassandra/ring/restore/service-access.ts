@@ -66,7 +66,7 @@ export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: 
   const onFailure = (error: unknown) => {
     if (thoughUnrecorded) return onProgress({ ...step, state: 'warning', detail: explain(error) });
     throw new ClusterRefused(
-      `cannot save the cluster's last events: ${explain(error)}. Pass --though-unrecorded to continue with the journals as they are, or run picl-idp cluster init to reopen a cluster that still has its volumes`,
+      `cannot save the cluster's last events: ${explain(error)}. Pass --though-unrecorded to continue with the journals as they are, or run npx picl-idp cluster init to reopen a cluster that still has its volumes`,
     );
   };
   return runStep(step, context, async () => {

@@ -112,6 +112,6 @@ export async function assertNoUnfinishedRestore(
     );
   if (!(await Promise.all(nodes.map(readStage))).includes('restore-ring')) return;
   throw new ClusterRefused(
-    'the cluster is half restored and stays closed to services, because it has revoked credentials: run picl-idp ring restore again to finish',
+    'the cluster is half restored and stays closed to services, because it has revoked credentials: run npx picl-idp ring restore again to finish',
   );
 }

@@ -106,9 +106,9 @@ export function fenceCases(theRing: () => TestCluster): void {
         expect(lines.slice(6)).toEqual([
           expect.stringMatching(/^us-west-2 is fenced, since 20[\d:.TZ-]+: flooded$/),
           `To recover once ${WEST} is available again:`,
-          `1. start all Cassandra nodes in ${WEST} (check with picl-idp doctor);`,
-          '2. repair each of them if they were down for more than 3 h (picl-idp ring repair);',
-          `3. picl-idp region unfence ${WEST} --ring ${theRing().file};`,
+          `1. start all Cassandra nodes in ${WEST} (check with npx picl-idp doctor);`,
+          '2. repair each of them if they were down for more than 3 h (npx picl-idp ring repair);',
+          `3. npx picl-idp region unfence ${WEST} --ring ${theRing().file};`,
           '4. restore traffic ("Fail back" in docs/runbook.md).',
         ]);
         expect(await rows()).toEqual([{ region: WEST, fenced: true, reason: 'flooded' }]);
