@@ -1,6 +1,6 @@
 /**
- * Deletes CloudFormation stacks for `npm run destroy`. Each stack is deleted as soon as the stacks that depend on it
- * are deleted.
+ * Deletes CloudFormation stacks for `destroy` and `deploy`. Each stack is deleted as soon as the stacks that depend on
+ * it are deleted.
  */
 
 import { CloudFormationClient, DeleteStackCommand, DescribeStackEventsCommand } from '@aws-sdk/client-cloudformation';

@@ -1,5 +1,5 @@
 /**
- * Reads `regions/accepted-changes.txt`. A line in that file lets a change pass `npm run guard` that would otherwise be
+ * Reads `regions/accepted-changes.txt`. A line in that file lets a change pass `picl-idp guard` that would otherwise be
  * rejected, and shows reviewers that the change is intended.
  */
 

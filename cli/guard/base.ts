@@ -1,5 +1,5 @@
 /**
- * Finds the base commit that `npm run guard` and `npm run review` compare with, and reads its CloudFormation template
+ * Finds the base commit that `picl-idp guard` and `picl-idp review` compare with, and reads its CloudFormation template
  * snapshots.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Pairs the stacks and resources of the base commit (`before`) with those of the working tree (`after`), for
- * `npm run guard` and `npm run review`.
+ * `picl-idp guard` and `picl-idp review`.
  */
 
 import { isDeepStrictEqual } from 'node:util';

@@ -1,5 +1,5 @@
 /**
- * `npm run guard` rules for changes that would break the Cassandra cluster: removing a node, changing its name or
+ * `picl-idp guard` rules for changes that would break the Cassandra cluster: removing a node, changing its name or
  * location, or lowering replication.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Finds the deployed resources that a template change would delete or replace, for `npm run guard` and
- * `npm run review`.
+ * Finds the deployed resources that a template change would delete or replace, for `picl-idp guard` and
+ * `picl-idp review`.
  */
 
 import { isDeepStrictEqual } from 'node:util';

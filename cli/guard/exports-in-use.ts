@@ -1,5 +1,5 @@
 /**
- * `npm run guard` rule for exports that are removed or changed while a deployed stack imports them. CloudFormation
+ * `picl-idp guard` rule for exports that are removed or changed while a deployed stack imports them. CloudFormation
  * rejects both changes.
  */
 

@@ -1,5 +1,5 @@
 /**
- * `npm run guard` rules for property changes that AWS rejects on an existing resource, even though the resource type
+ * `picl-idp guard` rules for property changes that AWS rejects on an existing resource, even though the resource type
  * supports updates.
  */
 

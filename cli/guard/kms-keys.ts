@@ -1,4 +1,4 @@
-/** `npm run guard` rules that keep KMS keys enabled. */
+/** `picl-idp guard` rules that keep KMS keys enabled. */
 
 import { asArray, asObject, keyOf, type Properties } from '../topology/assembly.ts';
 import { type BeforeAfter, pairResources } from './before-after.ts';

@@ -1,5 +1,5 @@
 /**
- * `npm run guard` rule for new resources whose unique name is still in use by an old resource. CloudFormation creates
+ * `picl-idp guard` rule for new resources whose unique name is still in use by an old resource. CloudFormation creates
  * before it deletes, so even a resource and its own replacement exist at the same time.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The finding that `npm run guard` reports for a change that must not be deployed as it is. Its fields appear in
+ * The finding that `picl-idp guard` reports for a change that must not be deployed as it is. Its fields appear in
  * `--json` output.
  */
 

@@ -1,4 +1,4 @@
-/** Formats the result of `npm run guard` as text. */
+/** Formats the result of `picl-idp guard` as text. */
 
 import { ACCEPTED_FILE } from '../project/paths.ts';
 import { type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';

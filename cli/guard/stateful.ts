@@ -1,5 +1,5 @@
 /**
- * Lists the stateful resource types, whose data a redeploy cannot restore. `npm run guard` rejects changes that delete
+ * Lists the stateful resource types, whose data a redeploy cannot restore. `picl-idp guard` rejects changes that delete
  * or replace them.
  */
 

@@ -1,4 +1,4 @@
-/** `npm run guard` rules for an environment whose services change their store. */
+/** `picl-idp guard` rules for an environment whose services change their store. */
 
 import type { StoreKind } from '../../regions/schema.ts';
 import type { AssembledStack } from '../topology/assembly.ts';

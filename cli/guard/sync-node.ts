@@ -1,4 +1,4 @@
-/** `npm run guard` rules for changes that add, remove, move or rename a storage node. Users know a node by its URL. */
+/** `picl-idp guard` rules for changes that add, remove, move or rename a storage node. Users know a node by its URL. */
 
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
 import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';

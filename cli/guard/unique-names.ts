@@ -1,6 +1,6 @@
 /**
- * The AWS uniqueness constraints that `npm run guard` checks, by resource type: a name, an IP address, or an attachment
- * that a parent resource can have only once.
+ * The AWS uniqueness constraints that `picl-idp guard` checks, by resource type: a name, an IP address, or an
+ * attachment that a parent resource can have only once.
  */
 
 import {

@@ -1,4 +1,4 @@
-/** Decides whether a comparison passes the guard, for `npm run guard` and `picl-idp deploy`. */
+/** Decides whether a comparison passes the guard, for `picl-idp guard` and `picl-idp deploy`. */
 
 import type { Changes, Loss } from './changes.ts';
 import type { Comparison } from './compare.ts';

@@ -1,5 +1,6 @@
 /**
- * Looks up and validates AMIs in one region, for the `bake` (build AMIs) and `verify` subcommands of `npm run release`.
+ * Looks up and validates AMIs in one region, for the `bake` (build AMIs) and `verify` subcommands of
+ * `picl-idp release`.
  */
 
 import { DescribeImagesCommand, type EC2Client, type Image } from '@aws-sdk/client-ec2';

@@ -1,5 +1,5 @@
 /**
- * `npm run release -- bake`: builds AMIs by running the release stacks' Image Builder pipelines. A rerun builds only
+ * `picl-idp release bake`: builds AMIs by running the release stacks' Image Builder pipelines. A rerun builds only
  * the missing AMIs, and joins builds that are still running.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Records the AMIs built from the current sources in `regions/recorded-images.json`, for the `bake` and `record`
- * subcommands of `npm run release`.
+ * subcommands of `picl-idp release`.
  */
 
 import { imagesOfNodes } from '../../regions/baked-images.ts';
@@ -19,7 +19,7 @@ interface RecordOptions {
 }
 
 /**
- * Adds AMIs to the file. It does not check that they match the sources; `npm run release -- verify` does.
+ * Adds AMIs to the file. It does not check that they match the sources; `picl-idp release verify` does.
  * @param amisByKind AMI ids by image kind. A kind without ids is left unchanged.
  * @throws RangeError if the ids of a kind do not cover exactly the regions that need that kind, or if an AMI that a
  * Cassandra node uses would be replaced.

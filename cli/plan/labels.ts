@@ -1,4 +1,4 @@
-/** Formats and merges the labels that `npm run review` prints for resources, instances and locations. */
+/** Formats and merges the labels that `picl-idp review` prints for resources, instances and locations. */
 
 import { environmentOf } from '../guard/before-after.ts';
 import { type AssembledStack, asObject, type Resource, tagOf } from '../topology/assembly.ts';

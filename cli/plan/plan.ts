@@ -1,4 +1,4 @@
-/** Plans the deploy of one environment, for both `npm run review` and `picl-idp deploy`. It reads nothing itself. */
+/** Plans the deploy of one environment, for both `picl-idp review` and `picl-idp deploy`. It reads nothing itself. */
 
 import { type BeforeAfter, pairResources } from '../guard/before-after.ts';
 import { storeChange } from '../guard/store-change.ts';

@@ -1,4 +1,4 @@
-/** The input and the steps of the planner. `npm run review` prints the steps, and `picl-idp deploy` runs them. */
+/** The input and the steps of the planner. `picl-idp review` prints the steps, and `picl-idp deploy` runs them. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { BakeLocation } from '../../regions/derived.ts';

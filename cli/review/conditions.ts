@@ -1,5 +1,5 @@
 /**
- * Builds the "May fail" section of `npm run review`: changes that may fail depending on timing or account state, which
+ * Builds the "May fail" section of `picl-idp review`: changes that may fail depending on timing or account state, which
  * the templates do not show.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Builds the "Network access" section of `npm run review`: the connections that a change allows or no longer allows.
+ * Builds the "Network access" section of `picl-idp review`: the connections that a change allows or no longer allows.
  */
 
 import { endpointName, type Flow } from '../topology/flows.ts';

@@ -1,5 +1,5 @@
 /**
- * Builds the "Monthly cost" section of `npm run review`, which compares each environment's cost before and after a
+ * Builds the "Monthly cost" section of `picl-idp review`, which compares each environment's cost before and after a
  * change.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Builds the "How to deploy it" section of `npm run review`. The steps come from the planner of `picl-idp deploy`, on
+ * Builds the "How to deploy it" section of `picl-idp review`. The steps come from the planner of `picl-idp deploy`, on
  * the assumption that the base commit is what the account runs.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Diffs two versions of a CloudFormation template value for `npm run review`, and returns each difference with its
+ * Diffs two versions of a CloudFormation template value for `picl-idp review`, and returns each difference with its
  * path.
  */
 

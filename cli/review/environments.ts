@@ -1,5 +1,5 @@
 /**
- * Loads each environment that a change affects, for `npm run review`. The result has the stacks and the topology model
+ * Loads each environment that a change affects, for `picl-idp review`. The result has the stacks and the topology model
  * (instances, networks and IAM roles) from before and after the change.
  */
 

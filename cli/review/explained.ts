@@ -1,5 +1,5 @@
 /**
- * Removes the resource properties that `npm run review` already reports in its sections on instances, settings and IAM
+ * Removes the resource properties that `picl-idp review` already reports in its sections on instances, settings and IAM
  * permissions. The "Also changed" section lists changes to the remaining properties.
  */
 

@@ -1,4 +1,4 @@
-/** Finds for `npm run review` how a change of the application code or of an image recipe reaches the instances. */
+/** Finds for `picl-idp review` how a change of the application code or of an image recipe reaches the instances. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { IMAGE_TAG } from '../../lib/image/image-names.ts';

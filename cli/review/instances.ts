@@ -1,6 +1,6 @@
 /**
- * Builds the "Instances" section of `npm run review`: the instances that a change affects, and whether the deploy or an
- * operator replaces them.
+ * Builds the "Instances" section of `picl-idp review`: the instances that a change affects, and whether the deploy or
+ * an operator replaces them.
  */
 
 import { isDeepStrictEqual } from 'node:util';

@@ -1,4 +1,4 @@
-/** Finds the changes that interrupt service, for `npm run review` and `picl-idp deploy`. */
+/** Finds the changes that interrupt service, for `picl-idp review` and `picl-idp deploy`. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairResources } from '../guard/before-after.ts';

@@ -1,5 +1,5 @@
 /**
- * Builds the "Lost or replaced" section of `npm run review` from the resources that a change deletes or replaces.
+ * Builds the "Lost or replaced" section of `picl-idp review` from the resources that a change deletes or replaces.
  * Similar findings are merged.
  */
 

@@ -1,4 +1,4 @@
-/** Renders the result of `npm run review` as Markdown, for the terminal or a pull request comment. */
+/** Renders the result of `picl-idp review` as Markdown, for the terminal or a pull request comment. */
 
 import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';

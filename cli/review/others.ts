@@ -1,6 +1,6 @@
 /**
- * Builds the "Also changed" section of `npm run review`: the changes to stacks, template sections and resources that no
- * other section reports.
+ * Builds the "Also changed" section of `picl-idp review`: the changes to stacks, template sections and resources that
+ * no other section reports.
  */
 
 import { ROLE_METADATA } from '../../lib/names.ts';

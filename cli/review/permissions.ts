@@ -1,5 +1,5 @@
 /**
- * Builds the "IAM permissions" section of `npm run review`: the permissions that a change adds or removes, regardless
+ * Builds the "IAM permissions" section of `picl-idp review`: the permissions that a change adds or removes, regardless
  * of how they are grouped into statements.
  */
 

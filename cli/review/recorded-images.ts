@@ -1,4 +1,4 @@
-/** Finds for `npm run review` which recorded images need a bake, and which Cassandra nodes keep an older image. */
+/** Finds for `picl-idp review` which recorded images need a bake, and which Cassandra nodes keep an older image. */
 
 import { bakedRingImages, imageOfNode } from '../../regions/baked-images.ts';
 import type { BakeLocation } from '../../regions/derived.ts';

@@ -1,5 +1,5 @@
 /**
- * Builds the "Rejected by AWS" and "Breaking changes" sections of `npm run review` from refusals. A refusal is a
+ * Builds the "Rejected by AWS" and "Breaking changes" sections of `picl-idp review` from refusals. A refusal is a
  * finding that AWS would reject a change, or that the change would break the running system. Similar refusals are
  * merged into one line.
  */
@@ -14,7 +14,7 @@ export interface RefusedLine extends Omit<Refusal, 'resource'> {
   /** For example `EC2 Volume ring-1 … ring-6`. */
   readonly subject: string;
   readonly where: string;
-  /** The `STACK/LOGICAL-ID` keys of the resources, as `npm run guard` prints them. */
+  /** The `STACK/LOGICAL-ID` keys of the resources, as `picl-idp guard` prints them. */
   readonly resources: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * Builds the "Instance settings" section of `npm run review`, which lists changed settings by name. A template diff
+ * Builds the "Instance settings" section of `picl-idp review`, which lists changed settings by name. A template diff
  * shows them only as changed user data.
  */
 

@@ -1,4 +1,6 @@
-/** Finds changes to the application code for `npm run review`. Templates show such changes only as a different hash. */
+/**
+ * Finds changes to the application code for `picl-idp review`. Templates show such changes only as a different hash.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';

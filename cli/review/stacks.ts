@@ -1,4 +1,4 @@
-/** Builds the "Changed stacks" section of `npm run review`, which names the stacks that `cdk diff` shows. */
+/** Builds the "Changed stacks" section of `picl-idp review`, which names the stacks that `cdk diff` shows. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { IMAGE_KINDS } from '../../regions/derived.ts';

@@ -1,4 +1,4 @@
-/** Describes a changed setting value for `npm run review`. For a list, only the added and removed items are shown. */
+/** Describes a changed setting value for `picl-idp review`. For a list, only the added and removed items are shown. */
 
 import { codeSpan } from './escape.ts';
 

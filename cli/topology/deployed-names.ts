@@ -1,7 +1,7 @@
 /**
  * Translates the descriptions of deployed resources into clearer names for reports and generated docs.
  * The descriptions themselves cannot be reworded. CloudFormation replaces a security group whose description changes,
- * and `npm run review` identifies IAM roles and KMS keys by their descriptions.
+ * and `picl-idp review` identifies IAM roles and KMS keys by their descriptions.
  */
 
 type RewriteRules = readonly (readonly [pattern: RegExp, replacement: string])[];

@@ -1,5 +1,5 @@
 /**
- * Shortens names and ARNs into labels that are the same in every environment and region, for `npm run review` and the
+ * Shortens names and ARNs into labels that are the same in every environment and region, for `picl-idp review` and the
  * generated permissions page.
  */
 
