@@ -19,29 +19,44 @@ interface BatchOptions {
   readonly maxWaitMs?: number;
 }
 
-interface LookupOptions<Row> extends BatchOptions {
+interface QueryOptions<Row> extends BatchOptions {
   /** Builds the query for a list of keys, which must be its only parameters. */
   readonly query: (keys: readonly string[]) => CompiledQuery<Row>;
+}
+
+interface LookupOptions<Row> extends QueryOptions<Row> {
   readonly keyOf: (row: Row) => string;
 }
 
-/** A lookup never joins a query that was already sent, so it sees every write that committed before the call. */
+/** Like {@link createBatchedQuery}, for a query that has at most one row for each key. */
 export function createBatchedLookup<Row>(
   connection: SqlConnection,
-  { query, keyOf, ...options }: LookupOptions<Row>,
+  { keyOf, ...options }: LookupOptions<Row>,
 ): (key: string) => Promise<Row | undefined> {
   if (connection.dialect === 'sqlite') {
-    const read = connection.prepareFirst(query(['']));
+    const read = connection.prepareFirst(options.query(['']));
     return (key) => read([key]);
   }
+  const readBatch = createBatchedQuery(connection, options);
+  return async (key) => (await readBatch(key)).find((row) => keyOf(row) === key);
+}
+
+/**
+ * A call never joins a query that was already sent, so it sees every write that committed before the call.
+ * @returns a function that resolves to the rows of all keys in its batch
+ */
+export function createBatchedQuery<Row>(
+  connection: SqlConnection,
+  { query, ...options }: QueryOptions<Row>,
+): (key: string) => Promise<readonly Row[]> {
   const statements: ((keys: readonly string[]) => Promise<readonly Row[]>)[] = [];
-  const readBatch = batched((keys: string[]) => {
+  const read = (keys: string[]) => {
     const exponent = Math.ceil(Math.log2(keys.length));
     while (keys.length < 2 ** exponent) keys.push(keys[0] as string);
     statements[exponent] ??= connection.prepareAll(query(keys));
     return statements[exponent](keys);
-  }, options);
-  return async (key) => (await readBatch(key)).find((row) => keyOf(row) === key);
+  };
+  return connection.dialect === 'sqlite' ? (key) => read([key]) : batched(read, options);
 }
 
 /** Returns a function that adds an item to the current batch, and resolves to the result of that whole batch. */

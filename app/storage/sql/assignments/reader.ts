@@ -1,10 +1,11 @@
-/** Reads a user's storage node assignment from a SQL store in one query. */
+/** Reads a user's storage node assignment from a SQL store. On MySQL, simultaneous lookups share one query. */
 
-import { type CompiledQuery, sql, type Transaction } from 'kysely';
+import { type CompiledQuery, sql } from 'kysely';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
+import { createBatchedQuery } from '../batching.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
-import type { Database, Tables } from '../schema.ts';
+import type { Database } from '../schema.ts';
 import { withStoreErrors } from '../unavailable.ts';
 
 /**
@@ -13,27 +14,53 @@ import { withStoreErrors } from '../unavailable.ts';
  */
 export const ROWS_MAX = 100;
 
+/** Most users have one row. A batch that reaches this limit may lack rows. */
+const BATCH_ROWS_MAX = 500;
+
+const COLUMNS = [
+  's.pattern',
+  'u.uid',
+  'u.client_state',
+  'u.created_at',
+  'u.replaced_at',
+  'n.node',
+  'm.revoked_before',
+  sql<string | null>`cast(u.generation as char)`.as('generation'),
+  sql<string>`cast(coalesce(u.keys_changed_at, 0) as char)`.as('keys_changed_at'),
+] as const;
+
 /** Creates a reader on an open connection. Closing the reader closes the connection. */
 export function createAssignmentReader(connection: SqlConnection): AssignmentReader {
-  let prepared: ((parameters: readonly string[]) => Promise<readonly UserRow[]>) | undefined;
-  const findUser = async ({ email, service }: ServiceUser) => {
-    // Prepared lazily, because the reader may be created before the tables exist.
-    prepared ??= connection.prepareAll(userQuery(connection.database, { email: '', service: '' }).compile());
-    return toLookupResult(await prepared([email, service]));
+  const { database } = connection;
+  const readBatch = createBatchedQuery(connection, { query: (emails) => knownUsersQuery(database, emails).compile() });
+  const findUser = async (user: ServiceUser) => {
+    const batch = await readBatch(user.email);
+    const rows = batch.filter(({ service, email }) => service === user.service && email === user.email);
+    if (rows.length === 0 || batch.length === BATCH_ROWS_MAX) return findUserAlone(database, user);
+    return toLookupResult(rows.sort(newestFirst).slice(0, ROWS_MAX));
   };
   return {
     findUser: (user) => withStoreErrors(() => findUser(user)),
-    ping: () => withStoreErrors(async () => void (await findUser({ email: '', service: '' }))),
+    ping: () => withStoreErrors(async () => void (await readBatch(''))),
     close: () => connection.close(),
   };
 }
 
-/** Finds a user within a transaction. */
-export async function findUserInTransaction(
-  transaction: Transaction<Tables>,
-  user: ServiceUser,
-): Promise<UserLookupResult> {
-  return toLookupResult(await userQuery(transaction, user).execute());
+/** Finds a user with a query of its own, which also yields the pattern for an unknown user. */
+export async function findUserAlone(database: Database, user: ServiceUser): Promise<UserLookupResult> {
+  return toLookupResult(await userQuery(database, user).execute());
+}
+
+/** Does not sort, because MySQL would create a temporary table for that. */
+function knownUsersQuery(database: Database, emails: readonly string[]) {
+  return database
+    .selectFrom('users as u')
+    .leftJoin('services as s', 's.id', 'u.service')
+    .leftJoin('nodes as n', 'n.id', 'u.nodeid')
+    .leftJoin('node_meta as m', 'm.node_id', 'u.nodeid')
+    .select([...COLUMNS, 's.service', 'u.email'])
+    .where('u.email', 'in', emails)
+    .limit(sql.lit(BATCH_ROWS_MAX));
 }
 
 function userQuery(database: Database, { email, service }: ServiceUser) {
@@ -42,9 +69,7 @@ function userQuery(database: Database, { email, service }: ServiceUser) {
     .leftJoin('users as u', (join) => join.onRef('u.service', '=', 's.id').on('u.email', '=', email))
     .leftJoin('nodes as n', 'n.id', 'u.nodeid')
     .leftJoin('node_meta as m', 'm.node_id', 'u.nodeid')
-    .select(['s.pattern', 'u.uid', 'u.client_state', 'u.created_at', 'u.replaced_at', 'n.node', 'm.revoked_before'])
-    .select(sql<string | null>`cast(u.generation as char)`.as('generation'))
-    .select(sql<string>`cast(coalesce(u.keys_changed_at, 0) as char)`.as('keys_changed_at'))
+    .select(COLUMNS)
     .where('s.service', '=', service)
     .orderBy('u.created_at', 'desc')
     .orderBy('u.uid', 'desc')
@@ -77,6 +102,10 @@ function toLookupResult(rows: readonly UserRow[]): UserLookupResult {
       version: [uid, generation, current.keys_changed_at, current.replaced_at, isRevoked].join('/'),
     },
   };
+}
+
+function newestFirst(left: UserRow, right: UserRow): number {
+  return (right.created_at ?? 0) - (left.created_at ?? 0) || (right.uid ?? 0) - (left.uid ?? 0);
 }
 
 /** The sort is stable, so rows of the same generation stay newest first. */

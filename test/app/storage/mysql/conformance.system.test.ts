@@ -111,3 +111,33 @@ test('no row contains an account secret in any encoding', async () => {
 });
 
 test('the MySQL store matches the reference model', () => expectMatchesModel(() => backing.store, { runs: 30 }));
+
+// Six users with 100 rows each exceed the rows that one query reads.
+test.each([2, 100])('simultaneous lookups of users with %d rows each find their own user', async (rowsEach) => {
+  const { store, close } = await open();
+  try {
+    const service = 'sync-1.5';
+    await store.addNode(service, { node: 'https://node.example.org', capacity: 10 });
+    const emails = ['ana', 'Ana', 'ben', 'cy', 'di', 'ed'].map((name) => `${name}@a.example`);
+    const statesOf = (index: number) => Array.from({ length: rowsEach }, (_, key) => String(1000 * (index + 1) + key));
+    for (const [index, email] of emails.entries()) {
+      for (const [key, clientState] of statesOf(index).entries()) {
+        const seen = (await store.findUser({ service, email })).user;
+        const claims = { generation: BigInt(key + 1), keysChangedAt: BigInt(key + 1), clientState };
+        await store.assignUser({ service, email }, { seen, claims });
+      }
+    }
+    const [unknownUser, unknownService, ...found] = await Promise.all([
+      store.findUser({ service, email: 'nobody@a.example' }),
+      store.findUser({ service: 'none-1', email: 'ana@a.example' }),
+      ...emails.map((email) => store.findUser({ service, email })),
+    ]);
+    expect(unknownUser).toEqual({ pattern: '{node}/1.5/{uid}', user: undefined });
+    expect(unknownService).toEqual({ pattern: undefined, user: undefined });
+    expect(found.map(({ user }) => [user?.clientState, ...(user?.oldClientStates ?? [])])).toEqual(
+      emails.map((_, index) => statesOf(index).toReversed()),
+    );
+  } finally {
+    await close();
+  }
+});
