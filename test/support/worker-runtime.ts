@@ -14,7 +14,7 @@ const Runtime = jestRuntime as unknown as typeof jestRuntime.default;
 const LOADED_BY_JEST = /^(?:[./]|jest-|@jest\/|expect$|browserid-)/;
 
 /** This module keeps files open for the life of the process. A copy per test file would leave them to the garbage collector. */
-const LOADED_ONCE = '/sqlite-file-start.ts';
+const LOADED_ONCE = '/file-start.ts';
 
 interface Executor {
   readonly injectedModuleParameters: readonly string[];
