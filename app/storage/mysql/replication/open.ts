@@ -21,7 +21,7 @@ interface ReplicationOptions {
   readonly waitMs: number;
 }
 
-/** If a replica is returned, the service's reader must be wrapped with it: see `readers.ts`. */
+/** If a replica is returned, the service's reader must be wrapped with it: see `replica-readers.ts`. */
 export async function openDbwriters(
   local: Parameters<typeof createServiceCaller>[0] & { readonly log: Log },
   { settings, isReplicated, remoteUrl, remoteHost, replicaUrls, waitMs }: ReplicationOptions,
