@@ -119,9 +119,12 @@ export function unlessExpired<Lookup extends { readonly token: SignInRecord }>(
   lookup: Lookup | undefined,
   expiryCheck: ExpiryCheck | undefined,
 ): Lookup | undefined {
-  if (lookup === undefined) return undefined;
-  const period = sessionPeriod(lookup.token);
-  return period !== undefined && expiryCheck?.(lookup.token.storedId, period) === true ? undefined : lookup;
+  return lookup === undefined || isPastDeadline(lookup.token, expiryCheck) ? undefined : lookup;
+}
+
+function isPastDeadline(token: SignInRecord, expiryCheck: ExpiryCheck | undefined): boolean {
+  const period = sessionPeriod(token);
+  return period !== undefined && expiryCheck?.(token.storedId, period) === true;
 }
 
 interface FindSignInOptions {
@@ -147,8 +150,9 @@ export async function findSignIn(
   const findPending = async (unconfirmed: boolean) => {
     const kind = 'pendingSession';
     const stored = await reader.oneTimeTokenWithAccount(kind, storedId, requester, { unconfirmed });
-    const unexpired = stored && unlessExpired({ token: decodeToken(kind, stored.token) }, expiryCheck);
-    return unexpired && liveDecodedToken(kind, stored, options);
+    // This check comes first, because it must see an expired token to remember it.
+    if (stored === undefined || isPastDeadline(decodeToken(kind, stored.token), expiryCheck)) return undefined;
+    return liveDecodedToken(kind, stored, options);
   };
   const pending = expectsPending ? await findPending(true) : undefined;
   if (pending !== undefined) return pending;
