@@ -36,7 +36,9 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
   const findUser = async (user: ServiceUser) => {
     const batch = await readBatch(user.email);
     const rows = batch.filter(({ service, email }) => service === user.service && email === user.email);
-    if (rows.length === 0 || batch.length === BATCH_ROWS_MAX) return findUserAlone(database, user);
+    const isUnknown = rows.length === 0;
+    const mayLackRows = batch.length === BATCH_ROWS_MAX;
+    if (isUnknown || mayLackRows) return findUserUnbatched(database, user);
     return toLookupResult(rows.sort(newestFirst).slice(0, ROWS_MAX));
   };
   return {
@@ -47,7 +49,7 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
 }
 
 /** Finds a user with a query of its own, which also yields the pattern for an unknown user. */
-export async function findUserAlone(database: Database, user: ServiceUser): Promise<UserLookupResult> {
+export async function findUserUnbatched(database: Database, user: ServiceUser): Promise<UserLookupResult> {
   return toLookupResult(await userQuery(database, user).execute());
 }
 

@@ -15,7 +15,7 @@ import { createTransactionRunner } from '../unavailable.ts';
 import { NO_NODE } from './left-data-operations.ts';
 import { createMoveOperations } from './move-operations.ts';
 import { type ChosenNode, chooseNode, findNode, releaseAssignments, takeSlot } from './node-choice.ts';
-import { createAssignmentReader, findUserAlone, ROWS_MAX } from './reader.ts';
+import { createAssignmentReader, findUserUnbatched, ROWS_MAX } from './reader.ts';
 
 type UserOperations = Pick<
   AssignmentStore,
@@ -40,7 +40,7 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 
     raiseUser: (user, { seen, claims }) =>
       withLock(['assignments'], async (transaction) => {
-        const { user: current } = await findUserAlone(transaction, user);
+        const { user: current } = await findUserUnbatched(transaction, user);
         if (current?.version !== seen?.version) return 'moved';
         await transaction
           .updateTable('users')
@@ -52,7 +52,7 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 
     assignUser: (user, { seen, claims, node, minUid = 1 }) =>
       withLock(['assignments'], async (transaction) => {
-        const { user: current } = await findUserAlone(transaction, user);
+        const { user: current } = await findUserUnbatched(transaction, user);
         if (current?.version !== seen?.version) return { outcome: 'moved' };
         const activeAssignments = await readActiveAssignments(transaction, user);
         const storageNode = await selectNode(transaction, user, { seen, node, activeAssignments });
@@ -60,7 +60,7 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
         // The time-based minimum prevents uids from being reused after a restore from backup.
         const uid = await connection.nextUid(transaction, Math.max(minUid, minNewUid(now())));
         await insertUser(transaction, { uid, user, claims, storageNode, activeAssignments, now: now() });
-        const { user: assigned } = await findUserAlone(transaction, user);
+        const { user: assigned } = await findUserUnbatched(transaction, user);
         return assigned === undefined ? { outcome: 'moved' } : { outcome: 'assigned', user: assigned };
       }),
 
@@ -73,7 +73,7 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 
     unassignUser: (user) =>
       withLock(['assignments'], async (transaction) => {
-        const { user: current } = await findUserAlone(transaction, user);
+        const { user: current } = await findUserUnbatched(transaction, user);
         if (current === undefined || current.generation === RETIRED_GENERATION) return 'unknown-user';
         await releaseAssignments(transaction, { uids: [current.uid], leftAt: now() });
         return 'unassigned';
