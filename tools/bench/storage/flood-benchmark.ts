@@ -59,7 +59,7 @@ const floodBenchmark = ({ name, targetMb, onMysql, runtime }: FloodOptions): Ben
 export const storageFlood = floodBenchmark({ name: 'storage.flood', targetMb: 200, onMysql: false });
 export const MYSQL_FLOOD_BENCHMARKS: readonly Benchmark[] = [
   floodBenchmark({ name: 'mysql.storage.flood', targetMb: 200, onMysql: true, runtime: SMALL_RUNTIME }),
-  floodBenchmark({ name: 'mysql.storage.flood.unit', targetMb: 512, onMysql: true }),
+  floodBenchmark({ name: 'mysql.storage.flood.large-heap', targetMb: 512, onMysql: true }),
 ];
 
 const largeUploadBody = (id: string) => JSON.stringify([{ id, payload: 'x'.repeat(PAYLOAD_BYTES) }]);

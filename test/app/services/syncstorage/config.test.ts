@@ -2,6 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { readSyncstorageConfig } from '../../../../app/services/syncstorage/config.ts';
+import { readNodeRuntime } from '../../../../tools/rigs/unit-file.ts';
 
 const COMMON = {
   SYNCSTORAGE_PORT: '0',
@@ -33,3 +34,10 @@ test.each([
 ])('rejects %s', (_name, settings, message) =>
   expect(() => readSyncstorageConfig({ ...COMMON, ...settings })).toThrow(message),
 );
+
+test('the systemd unit raises the collection trigger from its default', () => {
+  const settings = { ...COMMON, SYNCSTORAGE_SQLITE_FILE: '/records.sqlite' };
+  const { environment } = readNodeRuntime('syncstorage');
+  expect(readSyncstorageConfig(settings).SYNCSTORAGE_GC_GROWTH_MIB).toBe(16);
+  expect(readSyncstorageConfig({ ...settings, ...environment }).SYNCSTORAGE_GC_GROWTH_MIB).toBe(160);
+});
