@@ -408,7 +408,9 @@ test('JSON and text output report the same amounts', async () => {
     `prod: $${cost.dollarsAMonth.toFixed(2)} per month on demand, at an average of 12 requests per second`,
   );
   expect(actual).toContainEqual(expect.stringMatching(/^ {2}4 x c7g\.large +211\.70 {2}0\.0725 \$\/hour$/));
-  expect(actual).toContainEqual(expect.stringMatching(/detailed monitoring +8\.40 .*\(not checked against AWS's price list\)$/));
+  expect(actual).toContainEqual(
+    expect.stringMatching(/detailed monitoring +8\.40 .*\(not checked against AWS's price list\)$/),
+  );
 });
 
 test.each([
