@@ -37,8 +37,8 @@ export const LOG_RETENTION_MONTHS = 12;
 
 /** CPU time in ms, from "Sizes" in docs/aws/topology.md. */
 export const CPU_MS = { request: 1.3, passwordHash: 185, signature: 1.4, command: 4 };
-/** CPU time in ms of a Sync request on MySQL under load, estimated for the EPYC host from `mysql.storage.today`. */
-export const SYNC_CPU_MS = { service: { read: 0.29, write: 0.48 }, database: { read: 0.25, write: 0.62 } };
+/** CPU time in ms of a Sync request on MySQL under load, from `mysql.storage.today` on the EPYC host. */
+export const SYNC_CPU_MS = { service: { read: 0.18, write: 0.3 }, database: { read: 0.18, write: 0.4 } };
 /** How long a request occupies the one thread of a box's Sync storage, from "Users on one box" in docs/benchmarks.md. */
 export const BOX_STORAGE_THREAD_MS = 1.65;
 /**

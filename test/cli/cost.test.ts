@@ -303,7 +303,7 @@ describe('a number of users', () => {
 
   test('pays for the instances that Auto Scaling adds at the peak', () => {
     // Four instances instead of three, for a sixth of the day.
-    const cost = priceEnvironment(prod, { ...load, users: 864_000 });
+    const cost = priceEnvironment(prod, { ...load, users: 1_382_400 });
     expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 4.42 });
   });
 
@@ -326,9 +326,9 @@ describe('a number of users', () => {
     expect(bottlenecks(prod, 2_160_000)).toEqual([
       'dbwriter: the peak needs the CPUs of 7 x c7g.medium, the maximum is 6',
       'webhead: the peak needs the CPUs of 23 x c7g.large, the maximum is 9',
-      'Sync database: the peak needs 9 vCPUs, db.r7g.large has 2',
+      'Sync database: the peak needs 6 vCPUs, db.r7g.large has 2',
     ]);
-    expect(bottlenecks(prod, 3_456_000)).toContainEqual(expect.stringMatching(/^syncstorage: .* the maximum is 9$/));
+    expect(bottlenecks(prod, 5_529_600)).toContainEqual(expect.stringMatching(/^syncstorage: .* the maximum is 9$/));
     expect(bottlenecks(withoutSync(prod), 1_728_000)).toEqual([expect.stringMatching(/^webhead: /)]);
     expect(bottlenecks(prod, 4_320_000)).toContain(
       'Sync database: one of any size takes the uploads of 3,916,800 such users; more need further storage nodes',
