@@ -1,5 +1,5 @@
 /**
- * A TCP relay on loopback that adds 1 ms to each round trip, for `peer.today.delayed`. It prints its port, and runs
+ * A TCP relay on loopback that adds about 1 ms to a round trip, for `peer.today.delayed`. It prints its port, and runs
  * until it is stopped.
  * Usage: node tools/bench/mysql/delay-relay.ts PORT MYSQL_PORT
  */
