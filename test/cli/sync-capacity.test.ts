@@ -46,7 +46,7 @@ test.each([
   ['fault', 'is marked down', { down: true }],
   ['warning', 'closed to new and evacuated users', { closed: true }],
   ['warning', 'would have 6 after an evacuation, but is limited to 5', { capacity: 5 }],
-  ['warning', 'would have 100003 after an evacuation, but fits an estimated', { load: 100_000 }],
+  ['warning', 'would have 200003 after an evacuation, but fits an estimated', { load: 200_000 }],
 ])('with two nodes, doctor reports %s: %s', (verdict, text, changes) => {
   const east = { node: 'https://us-east-1.sync.idp.example.org', load: 3, capacity: 1e6, closed: false, down: false };
   const west = { ...east, node: 'https://us-west-2.sync.idp.example.org', ...changes };

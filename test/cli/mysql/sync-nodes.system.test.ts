@@ -190,7 +190,7 @@ test.each([EAST, WEST])('the evacuation of $region calls AWS only in the other r
       moved: 1,
       lostNodeResponds: false,
     });
-    expect(stderr).toMatch(/an estimated 8\d,\d+ users.*cannot be undone.*1 of about 1 users moved/s);
+    expect(stderr).toMatch(/an estimated 12\d,\d+ users.*cannot be undone.*1 of about 1 users moved/s);
     expect(await writer.showUser(user)).not.toHaveProperty('node');
   });
   expect([...awsCalls].sort()).toEqual(
