@@ -1,6 +1,7 @@
 /** Defines `picl-idp guard`, and `picl-idp snapshots`, which writes the snapshots that the guard compares with. */
 
 import { Command } from 'commander';
+import { jsonOption } from '../../app/cli/options.ts';
 import { requireProject } from '../project/options.ts';
 import { ACCEPTED_FILE, SETTINGS_SNAPSHOT, SNAPSHOTS } from '../project/paths.ts';
 import type { GuardOptions } from './main.ts';
@@ -19,7 +20,7 @@ export function guardCommand(): Command {
       `findings to accept because the loss is intended or you deploy in the required order: STACK/LOGICAL-ID or STACK. For CI, use ${ACCEPTED_FILE}`,
       [],
     )
-    .option('--json', 'print JSON', false)
+    .addOption(jsonOption())
     .showHelpAfterError('(run npx picl-idp guard --help for usage)')
     .action(async (options: GuardOptions) => {
       await requireProject('guard');
