@@ -3,7 +3,7 @@
  * It compares the working tree with the template snapshots of a *base*: a commit that may be deployed.
  */
 
-import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../guard/base.ts';
+import { BaseRefused, EXIT_NOT_COMPARED, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../guard/base.ts';
 import {
   type CommitComparison,
   compareWithCommit,
@@ -17,7 +17,6 @@ import { SynthesisFailed } from '../project/app.ts';
 import { ACCEPTED_FILE } from '../project/paths.ts';
 
 const EXIT_REFUSED = 1;
-const EXIT_NOT_COMPARED = 2;
 
 export interface GuardOptions {
   readonly base?: string;

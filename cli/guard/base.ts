@@ -11,6 +11,9 @@ import { parseSnapshots, type Snapshots } from './snapshot.ts';
 const UNPUSHED_BASES_MAX = 20;
 const UNSHALLOW_HINT = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
 
+/** The exit code of `guard` and `review` if the comparison could not run. */
+export const EXIT_NOT_COMPARED = 2;
+
 /** There is no usable base commit. The message explains the fix. */
 export class BaseRefused extends Error {
   override readonly name = 'BaseRefused';

@@ -1,14 +1,12 @@
 /** Describes the effect of an infrastructure change on AWS, for the reviewer. */
 
-import { BaseRefused } from '../guard/base.ts';
+import { BaseRefused, EXIT_NOT_COMPARED } from '../guard/base.ts';
 import { compareWithCommit } from '../guard/compare.ts';
 import { SynthesisFailed } from '../project/app.ts';
 import { printedWarnings } from '../project/warnings.ts';
 import { reviewMarkdown } from './markdown.ts';
 import { reviewChange } from './review.ts';
 import { readSourceChanges } from './sources.ts';
-
-const EXIT_NOT_COMPARED = 2;
 
 /** Prints the review. @returns the exit code. */
 export function runReview(base: string | undefined, json: boolean): number {
