@@ -59,6 +59,14 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
       return { physicalId, attributes };
     },
   },
+  'AWS::AutoScaling::ScalingPolicy': {
+    allowed: ['TargetTrackingConfiguration'],
+    apply: async ({ call }, { physicalId, attributes }, declared) => {
+      const [, PolicyName] = physicalId.split(':policyName/');
+      await call('autoscaling:PutScalingPolicy', { PolicyName, ...declared });
+      return { physicalId, attributes };
+    },
+  },
   'AWS::SecretsManager::Secret': {
     allowed: ['ReplicaRegions'],
     apply: async ({ call }, existing, declared) => {
