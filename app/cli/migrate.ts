@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { jsonOption } from './options.ts';
 
 const EMPTY_DATABASE = { file: ':memory:', readOnly: false };
 
@@ -18,7 +19,7 @@ export function migrateCommand(): Command {
     .option('--file <path>', 'SQLite database file')
     .addOption(new Option('--mysql <file>', 'JSON file with the MySQL URL and login').conflicts('file'))
     .option('--dry-run', 'only print what would run', false)
-    .option('--json', 'print JSON', false)
+    .addOption(jsonOption())
     .action((options, command: Command) => {
       const isMysql = options.store === 'mysql';
       const file: string | undefined = isMysql ? options.mysql : options.file;
