@@ -16,19 +16,26 @@ interface DatabaseDamage {
 /** Makes the write-ahead log the largest file, so that a file size limit affects no other. */
 const FILL_LOG = 'CREATE TABLE filler AS SELECT randomblob(2000000); DROP TABLE filler';
 
-/** Gives the path a new inode, as rsync does. */
-export function replaceByCopy(path: string): void {
-  execFileSync('cp', ['-a', path, `${path}.copy`]);
-  renameSync(`${path}.copy`, path);
+/**
+ * Gives each path a new inode, as rsync does. All copies are made first, because a server that notices a replaced
+ * database moves its log and index aside.
+ */
+export function replaceByCopy(...paths: readonly string[]): void {
+  for (const path of paths) execFileSync('cp', ['-a', path, `${path}.copy`]);
+  for (const path of paths) renameSync(`${path}.copy`, path);
 }
 
-const onFiles = (suffixes: readonly string[], damage: (path: string) => void) => (server: Server, database: string) => {
-  for (const suffix of suffixes) damage(join(server.folder, database + suffix));
-};
+function remove(...paths: readonly string[]): void {
+  for (const path of paths) rmSync(path);
+}
+
+const onFiles =
+  (suffixes: readonly string[], damage: (...paths: string[]) => void) => (server: Server, database: string) =>
+    damage(...suffixes.map((suffix) => join(server.folder, database + suffix)));
 
 export const DATABASE_DAMAGES: readonly DatabaseDamage[] = [
   { name: 'replaced by a copy', damage: onFiles(['', '-shm', '-wal'], replaceByCopy), isTemporary: false },
-  { name: 'without its log and index', damage: onFiles(['-shm', '-wal'], rmSync), isTemporary: false },
+  { name: 'without its log and index', damage: onFiles(['-shm', '-wal'], remove), isTemporary: false },
   { name: 'locked', damage: (server, database) => server.holdOpen(database, 'BEGIN IMMEDIATE'), isTemporary: true },
   {
     name: 'unable to grow',
