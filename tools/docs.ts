@@ -26,14 +26,16 @@ await reportConfigErrors(async () => {
   };
   // A policy that no account needs is removed, because it would still name the regions of earlier environments.
   const policyFiles = [...Object.values(DEPLOY_POLICY_FILES), BOUNDARY_FILE].filter((file) => existsSync(file));
-  for (const file of new Set([...Object.keys(documents), ...policyFiles])) {
-    if (process.argv.includes('--check')) check(file, documents[file]);
+  const files = [...new Set([...Object.keys(documents), ...policyFiles])];
+  const outdated = files.filter((file) => !existsSync(file) || readFileSync(file, 'utf8') !== documents[file]);
+  if (outdated.length === 0) console.log('The generated files are up to date.');
+  for (const file of outdated) {
+    if (process.argv.includes('--check')) reportOutdated(file);
     else update(file, documents[file]);
   }
 });
 
-function check(file: string, text: string | undefined): void {
-  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
+function reportOutdated(file: string): void {
   console.log(`${file} is out of date: run npm run docs`);
   process.exitCode = 1;
 }
