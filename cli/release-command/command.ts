@@ -69,7 +69,7 @@ function addPatchCommand(release: Command): void {
     .command('patch')
     .description("Makes the next deploy bake new AMIs with Ubuntu's current packages. Changes nothing on AWS.")
     .option('--ubuntu-date <date>', "from now on, start from Canonical's image of this date")
-    .option('--json', 'print JSON')
+    .addOption(jsonOption())
     .action(async (_options: object, command: Command) => {
       const { requestPatch } = await import('../images/patch.ts');
       // The parent command has --json too, and receives it.
