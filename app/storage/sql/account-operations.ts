@@ -6,10 +6,10 @@
 import type { Transaction } from 'kysely';
 import type { AccountStore } from '../ports.ts';
 import type { SealedAccountRecord } from '../records.ts';
+import { ERASED_VALUES, sealedAccountRecord } from './account-columns.ts';
 import { createBatchedInsert } from './batched-insert.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { appendEvents } from './events.ts';
-import { accountRecord } from './reader.ts';
 import type { AccountRow, Database, Tables } from './schema.ts';
 import { createTransactionRunner, runTransaction, withStoreErrors } from './unavailable.ts';
 
@@ -187,27 +187,7 @@ async function findSealedAccount(
   value: string,
 ): Promise<SealedAccountRecord | undefined> {
   const row = await database.selectFrom('accounts').selectAll().where(keyColumn, '=', value).executeTakeFirst();
-  if (row === undefined) return undefined;
-  const {
-    deadAt,
-    sealedSecrets,
-    sealedEmailCode,
-    sealedUnlockCode,
-    sealedSecurity,
-    spelling,
-    spellingGeneration,
-    ...unencrypted
-  } = row;
-  const account = accountRecord(unencrypted);
-  if (account === undefined) return undefined;
-  return {
-    ...account,
-    sealedSecrets,
-    sealedEmailCode,
-    sealedUnlockCode,
-    sealedSecurity: sealedSecurity ?? undefined,
-    ...(spelling === null ? {} : { spelling, spellingGeneration: spellingGeneration ?? undefined }),
-  };
+  return sealedAccountRecord(row);
 }
 
 async function unlockAccount(database: Database | Transaction<Tables>, uid: string): Promise<void> {
@@ -237,20 +217,7 @@ export async function softDeleteAccount(
 ): Promise<boolean> {
   const update = transaction
     .updateTable('accounts')
-    .set({
-      normalizedEmail: null,
-      email: '',
-      authSalt: '',
-      sealedSecrets: '',
-      sealedEmailCode: '',
-      sealedUnlockCode: null,
-      sealedSecurity: null,
-      lockedAt: null,
-      locale: null,
-      spelling: null,
-      spellingGeneration: null,
-      deadAt,
-    })
+    .set({ ...ERASED_VALUES, deadAt })
     .where('uid', '=', uid)
     .where('deadAt', 'is', null);
   const { numUpdatedRows } = await (onlyUnverified ? update.where('verified', '=', 0) : update).executeTakeFirst();

@@ -3,25 +3,15 @@
 import type { CompiledQuery } from 'kysely';
 import { DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../account-limits.ts';
 import type { AccountReader } from '../ports.ts';
-import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from '../records.ts';
+import type { OneTimeTokenRecord, SessionRecord, TokenWithAccount } from '../records.ts';
+import { ACCOUNT_COLUMNS, accountRecord, type ReadAccountRow } from './account-columns.ts';
 import { createBatchedLookup } from './batching.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
-import type { AccountRow, Database, MailRow, SessionRow } from './schema.ts';
+import type { Database, MailRow, SessionRow } from './schema.ts';
 import { withStoreErrors } from './unavailable.ts';
 
-const ACCOUNT_COLUMNS = [
-  'uid',
-  'normalizedEmail',
-  'email',
-  'verified',
-  'generation',
-  'keysChangedAt',
-  'createdAt',
-  'verifierVersion',
-  'authSalt',
-  'lockedAt',
-  'locale',
-] as const;
+/** Each account column with its name in a row that also holds a session, because some names collide. */
+const JOINED_ACCOUNT_COLUMNS = ACCOUNT_COLUMNS.map((column) => ({ column, alias: `account_${column}` as const }));
 
 const SESSION_COLUMNS = [
   'storedId',
@@ -39,14 +29,6 @@ const SESSION_COLUMNS = [
   'origin',
   'deadAt',
 ] as const;
-
-type ReadAccountRow = Pick<AccountRow, (typeof ACCOUNT_COLUMNS)[number]>;
-
-/** Converts an account row to a record. Returns undefined for a deleted account. */
-export function accountRecord(row: ReadAccountRow | undefined): AccountRecord | undefined {
-  if (row === undefined || row.normalizedEmail === null) return undefined;
-  return { ...row, normalizedEmail: row.normalizedEmail, verified: row.verified === 1 };
-}
 
 /** Creates a reader on an open connection. Closing the reader closes the connection. */
 export function createSqlReader(connection: SqlConnection): AccountReader {
@@ -126,31 +108,20 @@ function accountQuery(database: Database, by: 'uid' | 'normalizedEmail'): Compil
   return database.selectFrom('accounts').select(ACCOUNT_COLUMNS).where(by, '=', '').compile();
 }
 
-/** Joins a session with its account. Account columns are prefixed where the names collide. */
+/** Joins a session with its account. */
 function sessionQuery(database: Database, storedIds: readonly string[]) {
   return database
     .selectFrom('sessions as s')
     .leftJoin('accounts as a', 'a.uid', 's.uid')
     .select(SESSION_COLUMNS.map((column) => `s.${column}` as const))
-    .select([
-      'a.normalizedEmail',
-      'a.email',
-      'a.verified',
-      'a.generation as accountGeneration',
-      'a.keysChangedAt',
-      'a.createdAt as accountCreatedAt',
-      'a.verifierVersion',
-      'a.authSalt',
-      'a.lockedAt',
-      'a.locale',
-    ])
+    .select(JOINED_ACCOUNT_COLUMNS.map(({ column, alias }) => `a.${column} as ${alias}` as const))
     .where('s.storedId', 'in', storedIds)
     .compile();
 }
 
 type JoinedRow = ReturnType<typeof sessionQuery> extends CompiledQuery<infer Row> ? Row : never;
 
-/** Lists each column explicitly, here and below, because object rest syntax would double the time per row. */
+/** Lists each column explicitly, because object rest syntax would double the time per row. */
 function sessionRecord(row: SessionRow): SessionRecord {
   return {
     storedId: row.storedId,
@@ -172,34 +143,10 @@ function sessionRecord(row: SessionRow): SessionRecord {
 
 function splitSession(row: JoinedRow | undefined): TokenWithAccount<SessionRecord> | undefined {
   if (row === undefined) return undefined;
-  const { uid, normalizedEmail, email, accountGeneration, keysChangedAt, accountCreatedAt, verifierVersion, authSalt } =
-    row;
-  const token = sessionRecord(row);
-  if (
-    normalizedEmail === null ||
-    email === null ||
-    accountGeneration === null ||
-    keysChangedAt === null ||
-    accountCreatedAt === null ||
-    verifierVersion === null ||
-    authSalt === null
-  ) {
-    return { token, account: undefined };
-  }
-  const account = {
-    uid,
-    normalizedEmail,
-    email,
-    verified: row.verified === 1,
-    generation: accountGeneration,
-    keysChangedAt,
-    createdAt: accountCreatedAt,
-    verifierVersion,
-    authSalt,
-    lockedAt: row.lockedAt,
-    locale: row.locale,
-  };
-  return { token, account };
+  const account: Record<string, unknown> = {};
+  for (const { column, alias } of JOINED_ACCOUNT_COLUMNS) account[column] = row[alias];
+  // If the account's row has been pruned, all columns are null, which reads as a deleted account.
+  return { token: sessionRecord(row), account: accountRecord(account as ReadAccountRow) };
 }
 
 async function devicesOf(database: Database, uid: string) {
