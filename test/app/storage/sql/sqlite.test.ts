@@ -4,10 +4,11 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { openSqlite } from '../../../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest, pendingMigrations } from '../../../../app/storage/sql/migrate.ts';
-import { accountOf, REQUESTER, sessionOf } from '../records.ts';
+import { accountOf, CREATED_AT, deviceOf, REQUESTER, sessionOf } from '../records.ts';
 import { openEmbedded, openEmbeddedReader, reasonsLog, type TemporaryFile, temporaryFile } from './temporary.ts';
 
 const MIGRATION_NAMES = [
@@ -163,4 +164,19 @@ test('a migration that fails midway is rolled back', async () => {
   expect(tables.map(({ name }) => name)).toEqual(['events']);
   await database.schema.dropTable('events').execute();
   expect(await migrateToLatest(database)).toEqual(MIGRATION_NAMES);
+});
+
+test('an idle device is never pruned, unlike an idle session without a device', async () => {
+  const store = closing(await openEmbedded(file));
+  await store.createAccount(account, created);
+  const withDevice = sessionOf(1, account);
+  const withoutDevice = sessionOf(2, account);
+  for (const session of [withDevice, withoutDevice])
+    await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
+  const device = deviceOf(1, withDevice);
+  await store.registerDevice(device);
+  const retention = { sessionIdleMs: DAY_MS, deadRowsRetentionMs: DAY_MS, eventsRetentionMs: DAY_MS };
+  await store.prune({ ...retention, now: CREATED_AT + 36_500 * DAY_MS, rowsMax: 100 });
+  expect((await store.sessionsOf(account)).map(({ storedId }) => storedId)).toEqual([withDevice.storedId]);
+  expect(await store.devicesOf(account)).toMatchObject([{ device }]);
 });
