@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { hasFirefox, type TestFirefox } from '../../../tools/rigs/firefox.ts';
+import { hasFirefox } from '../../../tools/rigs/firefox.ts';
 import { FIREFOX_WAIT, signUp, startSyncingFirefox, syncs } from '../../../tools/rigs/syncing-firefox.ts';
 import { until } from '../../../tools/waiting.ts';
 import {
@@ -18,25 +18,13 @@ import {
   readRecording,
   startRecordedBox,
 } from '../../support/cli/client-protocol.ts';
+import { deliverTab } from './send-tab.ts';
 
 const USER = { email: 'ana@example.org', password: 'the first password' };
 /** More than Firefox uploads or downloads in one request. */
 const BOOKMARK_COUNT = 1100;
 
 interface FirefoxModules {
-  'resource://gre/modules/FxAccounts.sys.mjs': {
-    getFxAccountsSingleton(): {
-      device: {
-        recentDeviceList: readonly { isCurrentDevice: boolean }[];
-        refreshDeviceList(options: { ignoreCached: boolean }): Promise<boolean>;
-      };
-      commands: {
-        sendTab: { send(to: readonly object[], tab: object): Promise<{ succeeded: readonly object[] }> };
-        pollDeviceCommands(): Promise<boolean>;
-      };
-      _internal: { profile: { _fetchAndCacheProfile(): Promise<unknown> } };
-    };
-  };
   'resource://gre/modules/PlacesUtils.sys.mjs': {
     PlacesUtils: { bookmarks: { unfiledGuid: string; insertTree(tree: object): Promise<unknown> } };
   };
@@ -47,26 +35,6 @@ async function addBookmarks(count: number): Promise<void> {
   const { bookmarks } = ChromeUtils.importESModule('resource://gre/modules/PlacesUtils.sys.mjs').PlacesUtils;
   const children = Array.from({ length: count }, (_, index) => ({ url: `https://tides.example/${index}` }));
   await bookmarks.insertTree({ guid: bookmarks.unfiledGuid, children });
-}
-
-async function sendTab(url: string): Promise<boolean> {
-  const { device, commands } = ChromeUtils.importESModule(
-    'resource://gre/modules/FxAccounts.sys.mjs',
-  ).getFxAccountsSingleton();
-  await device.refreshDeviceList({ ignoreCached: true });
-  const others = device.recentDeviceList.filter(({ isCurrentDevice }) => !isCurrentDevice);
-  return (await commands.sendTab.send(others, { url, title: 'Tides' })).succeeded.length === 1;
-}
-
-/** Does what Firefox otherwise does on a timer or after a push message. */
-async function poll(): Promise<void> {
-  const accounts = ChromeUtils.importESModule('resource://gre/modules/FxAccounts.sys.mjs').getFxAccountsSingleton();
-  await accounts._internal.profile._fetchAndCacheProfile();
-  await accounts.commands.pollDeviceCommands();
-}
-
-function hasTab({ browser }: TestFirefox, url: string): boolean {
-  return browser.targets().some((target) => target.url() === url);
 }
 
 function writeRecording(recording: Recording): void {
@@ -94,10 +62,7 @@ function writeRecording(recording: Recording): void {
     await syncs(first);
     expect(await first.bookmarks()).toContainEqual({ title: 'The tide tables', url: 'https://tides.example/lisbon' });
 
-    const tabUrl = `${box.mailUrl}/`;
-    await until('the tab is sent', () => first.run(sendTab, tabUrl), FIREFOX_WAIT);
-    await second.run(poll);
-    await until('the tab is open', async () => hasTab(second, tabUrl), FIREFOX_WAIT);
+    await deliverTab(first, second, `${box.mailUrl}/`);
     expect(await second.checkSession()).toBe(true);
     await second.signOut();
     const isSignedOut = async () => messages.some(({ url }) => url.startsWith('/v1/session/destroy'));

@@ -76,7 +76,7 @@ export function firefoxCases(on: OpenedPages): void {
         expect(await on.page.locator('#sign-in [name=email]').inputValue()).toBe(email);
         await signIn();
         await on.status('Firefox is signed in');
-        expect(commands().slice(-3)).toEqual(['login', 'oauth_flow_begin', 'oauth_login']);
+        expect(commands().slice(-4)).toEqual(['login', 'oauth_flow_begin', 'oauth_login', 'change_password']);
       },
       STEP_MS,
     );

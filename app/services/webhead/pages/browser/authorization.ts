@@ -2,7 +2,15 @@
 
 import type { AccountsClient, AuthorizationParameters, Session } from '../../../../client/client.ts';
 import { deriveSyncKey, encryptForBrowser } from '../../../../client/scoped-keys.ts';
-import { type BrowserUser, beginFlow, type EngineChoice, type Firefox, sendAccount, sendCode } from './firefox.ts';
+import {
+  type BrowserUser,
+  beginFlow,
+  type EngineChoice,
+  type Firefox,
+  sendAccount,
+  sendCode,
+  sendPasswordChange,
+} from './firefox.ts';
 import { UserFacingError } from './form.ts';
 import { message } from './messages.ts';
 
@@ -61,6 +69,19 @@ export async function signInFirefox(
   if (parameters === undefined) throw new UserFacingError(message('openFromFirefox'));
   const { code, state } = await authorize(client, { opened: session, keys, asked: parameters });
   await sendCode(firefox, { code, state }, engines);
+  if (!firefox.isMobile && firefox.user?.uid === session.uid) await replaceDevice(client, { firefox, opened: session });
+}
+
+/**
+ * Makes a desktop that has signed in again register as a device. It would keep the id of its old device, which ends
+ * with the old session, and nobody could send it a tab. Only the command for a password change makes it register anew.
+ */
+async function replaceDevice(client: AccountsClient, { firefox, opened }: Omit<FirefoxSignIn, 'engines'>) {
+  await sendPasswordChange(firefox, opened);
+  // If the old session is still valid, its device would be listed too. This comes last, because Firefox signs out if
+  // the device that it has is removed.
+  const oldSession = firefox.user?.sessionToken;
+  if (oldSession && oldSession !== opened.sessionToken) await client.destroySession(oldSession).catch(() => undefined);
 }
 
 /**
