@@ -19,6 +19,7 @@ import type {
   BrowserIdPublicKey,
   Device,
   DeviceChange,
+  EmailChange,
   ForgotCodeSent,
   MailOptions,
   MailStatus,
@@ -114,6 +115,17 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       );
       return { ...started, email, unwrapBkey };
     });
+
+  /** Fetches kB, and wraps it for another password or address. @returns what the request that finishes the change needs */
+  const wrapKbAgain = async (
+    started: Awaited<ReturnType<typeof startPasswordChange>>,
+    { email, password }: PasswordAction,
+  ) => {
+    const { kB } = await fetchKeys(started);
+    const { authPW, unwrapBkey } = await deriveCredentials(email, password);
+    const fields = { authPW, wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)), email };
+    return { fields, unwrapBkey, token: deriveTokenKeys('passwordChangeToken', started.passwordChangeToken) };
+  };
 
   const startReset = (passwordForgotToken: string, code: string, { keep = false } = {}) => {
     const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
@@ -238,17 +250,21 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       keys?: boolean;
     }): Promise<Session | undefined> => {
       const started = await startPasswordChange({ email, password: oldPassword }, sessionToken);
-      const { kB } = await fetchKeys(started);
-      const { authPW, unwrapBkey } = await deriveCredentials(started.email, newPassword);
-      const body = {
-        authPW,
-        wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
-        email: started.email,
-        sessionToken: optionalSession(sessionToken)?.id,
-      };
-      const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
+      const { fields, unwrapBkey, token } = await wrapKbAgain(started, { email: started.email, password: newPassword });
+      const body = { ...fields, sessionToken: optionalSession(sessionToken)?.id };
       const changed = await post<SessionResponse>(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
       return sessionToken === undefined ? undefined : { verified: started.verified, ...changed, unwrapBkey };
+    },
+
+    /** Emails the two codes for `changeEmail`. The session must have signed in within 10 minutes. */
+    sendEmailCodes: (sessionToken: string, newEmail: string) =>
+      post<{ expiresAt: number }>('/v1/account/email/send_codes', { email: newEmail }, sessionKeys(sessionToken)),
+    /** Changes the email address, and preserves the password, keys and sessions. */
+    changeEmail: async ({ newEmail, codes, sessionToken, ...credentials }: EmailChange): Promise<void> => {
+      const started = await startPasswordChange(credentials, sessionToken);
+      const wrapped = await wrapKbAgain(started, { email: newEmail, password: credentials.password });
+      const body = { ...wrapped.fields, codes, sessionToken: sessionKeys(sessionToken).id };
+      await post('/v1/account/email/change', body, wrapped.token);
     },
 
     sendForgotCode: (email: string, mail: MailOptions = {}) =>

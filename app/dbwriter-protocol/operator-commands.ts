@@ -74,6 +74,20 @@ export const operatorCommands = {
     outcome: z.discriminatedUnion('outcome', [link, outcomeSchema('email-taken', {}), locked]),
   },
   operatorResetLink: { input, outcome: z.discriminatedUnion('outcome', [link, unknownAccount, locked]) },
+  /** Issues the code with which the user changes their address to `email`. */
+  operatorChangeEmail: {
+    input: z.strictObject({ account: email, email }),
+    outcome: z.discriminatedUnion('outcome', [
+      outcomeSchema('code', { uid, code: z.string(), expiresAt: z.int() }),
+      outcomeSchema('address-taken', {}),
+      /** The account is unverified, or has no password that works. */
+      outcomeSchema('not-active', {}),
+      outcomeSchema('not-supported', {}),
+      outcomeSchema('not-enabled', {}),
+      unknownAccount,
+      locked,
+    ]),
+  },
   operatorVerify: {
     input,
     outcome: z.discriminatedUnion('outcome', [changed, unchanged, unknownAccount, outcomeSchema('contested', {})]),

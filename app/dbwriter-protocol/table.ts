@@ -7,6 +7,7 @@
 import type * as z from 'zod';
 import { accountCommands } from './account-commands.ts';
 import { assignmentCommands } from './assignment-commands.ts';
+import { emailChangeCommands } from './email-change-commands.ts';
 import { limitCommands } from './limit-commands.ts';
 import { nodeCommands } from './node-commands.ts';
 import { oauthCommands } from './oauth-commands.ts';
@@ -36,6 +37,7 @@ export type WriterOf<Table extends CommandTable> = {
 export const COMMANDS = {
   ...accountCommands,
   ...passwordCommands,
+  ...emailChangeCommands,
   ...sessionCommands,
   ...securityCommands,
   ...oauthCommands,

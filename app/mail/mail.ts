@@ -23,6 +23,8 @@ export type NoticeKind =
   | 'recovery-key-added'
   | 'recovery-key-removed'
   | 'recovery-key-used'
+  | 'email-changed'
+  | 'email-removed'
   | 'account-suspended'
   | 'account-deleted';
 
@@ -36,6 +38,8 @@ export interface Pairings {
 
 export type Mail = {
   readonly to: string;
+  /** The address with which the user signs in. It differs from `to` only after a restore. @default `to` */
+  readonly accountEmail?: string;
   readonly context: MailContext;
   /** The store could not tell whether the change that this email reports was applied. */
   readonly isUnconfirmed?: true;
@@ -46,6 +50,8 @@ export type Mail = {
   | { readonly kind: 'password-reset' }
   | { readonly kind: 'password-changed' }
   | { readonly kind: 'unlock-account'; readonly uid: Hex; readonly code: Hex }
+  | { readonly kind: 'approve-new-email'; readonly code: string; readonly newEmail: string }
+  | { readonly kind: 'verify-new-email'; readonly code: string }
   | {
       readonly kind: NoticeKind;
       readonly detail?: string | undefined;

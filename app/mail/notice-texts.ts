@@ -59,6 +59,16 @@ const ENGLISH: NoticeTexts = {
       heading: 'Your recovery key was used',
       body: 'Your password was reset, and your synced data was kept. A key works once, so create a new one.',
     },
+    'email-changed': {
+      heading: 'Your email address was changed',
+      body: 'From now on, sign in with this address. Your password and synced data are the same, and your devices stay signed in.',
+      footnote: 'If you did not expect this, contact the operator of the server.',
+    },
+    'email-removed': {
+      heading: 'Your account has moved to another address',
+      body: 'This address can no longer sign in or reset the password. The operator can find your account by this id:',
+      footnote: 'If this was not you, send that id to the operator of the server immediately.',
+    },
     'account-suspended': {
       heading: 'Your account was locked',
       body: 'The operator of the server locked your account and signed out all your devices. Your data is kept.',
@@ -116,6 +126,16 @@ const BRAZILIAN_PORTUGUESE: NoticeTexts = {
     'recovery-key-used': {
       heading: 'Sua chave de recuperação foi usada',
       body: 'Sua senha foi redefinida e seus dados sincronizados foram mantidos. A chave funciona uma vez, então crie uma nova.',
+    },
+    'email-changed': {
+      heading: 'Seu e-mail foi alterado',
+      body: 'De agora em diante, entre com este endereço. Sua senha e seus dados sincronizados são os mesmos, e seus dispositivos continuam conectados.',
+      footnote: 'Se você não esperava isso, fale com o operador do servidor.',
+    },
+    'email-removed': {
+      heading: 'Sua conta passou para outro endereço',
+      body: 'Este endereço não serve mais para entrar nem para redefinir a senha. O operador encontra sua conta por este id:',
+      footnote: 'Não foi você? Então envie esse id ao operador do servidor agora mesmo.',
     },
     'account-suspended': {
       heading: 'Sua conta foi bloqueada',

@@ -1,5 +1,6 @@
 /** Renders an email's subject, link, headers, text part and HTML part. */
 
+import { formatResetOtp } from '../domain/accounts/reset-otp.ts';
 import { escapeHtml } from '../platform/text/escape-html.ts';
 import type { Mail, MailContext } from './mail.ts';
 import { type MailLanguage, type MailText, mailLanguage, mailText } from './texts.ts';
@@ -55,7 +56,6 @@ export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { rea
       'Content-Language': language,
       ...(headerLink === undefined ? {} : { 'X-Link': headerLink }),
       ...codeHeaders(mail),
-      ...(text.otp && { 'X-Password-Forgot-Otp': text.otp.value }),
     },
   };
 }
@@ -92,7 +92,14 @@ function codeHeaders(mail: Mail): Record<string, string> {
     case 'unlock-account':
       return { 'X-Uid': mail.uid, 'X-Unlock-Code': mail.code, ...service };
     case 'reset-password':
-      return { 'X-Recovery-Code': mail.code, ...service };
+      return {
+        'X-Recovery-Code': mail.code,
+        ...service,
+        ...(mail.context.showsOtp === true && { 'X-Password-Forgot-Otp': formatResetOtp(mail) }),
+      };
+    case 'approve-new-email':
+    case 'verify-new-email':
+      return { 'X-Email-Change-Code': mail.code };
     default:
       return {};
   }
@@ -109,6 +116,7 @@ function candidateLinks(mail: Mail, settings: MailSettings): readonly [string, s
 }
 
 function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
+  const email = mail.accountEmail ?? mail.to;
   switch (mail.kind) {
     case 'verify-email':
       return withQuery(`${contentUrl}/v1/verify_email`, {
@@ -123,14 +131,14 @@ function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
         ...linkParameters(mail.context),
       });
     case 'reset-password': {
-      const { token, code, to: email, context } = mail;
+      const { token, code, context } = mail;
       return resetLink(contentUrl, { token, code, email, ...linkParameters(context) });
     }
     case 'email-verified':
       return withQuery(syncUrl, { utm_source: 'email', utm_medium: 'email', utm_campaign: 'fx-account-verified' });
     case 'password-reset':
     case 'password-changed':
-      return withQuery(`${contentUrl}/reset_password`, { email: mail.to });
+      return withQuery(`${contentUrl}/reset_password`, { email });
     default:
       return `${contentUrl}/`;
   }

@@ -13,7 +13,7 @@ export interface MailText {
   readonly action: string;
   /** Advice for a recipient who did not request the email. */
   readonly footnote: string;
-  /** A code that the recipient can paste instead of opening the link. */
+  /** A code for the recipient to paste. */
   readonly otp?: { readonly label: string; readonly value: string };
 }
 
@@ -64,6 +64,21 @@ const ENGLISH: Record<MailKind, MailText> = {
     action: 'Unlock account',
     footnote: 'If someone else was guessing your password, choose a new, longer one.',
   },
+  'approve-new-email': {
+    subject: 'Approve the new email address of your Firefox Account',
+    heading: 'Moving to another address?',
+    body: 'Enter the code below on your account page within an hour, to move your account to this address:',
+    action: 'Open the account page',
+    footnote:
+      'If this was not you, someone else knows your password. Give the code to nobody, and change your password immediately.',
+  },
+  'verify-new-email': {
+    subject: 'Verify the new email address of your Firefox Account',
+    heading: 'Is this your new address?',
+    body: 'Enter the code below on your account page within an hour, with the code that was sent to your current address.',
+    action: 'Open the account page',
+    footnote: 'If you did not request this, give the code to nobody, and delete this email.',
+  },
 };
 
 const BRAZILIAN_PORTUGUESE: Record<MailKind, MailText> = {
@@ -109,6 +124,21 @@ const BRAZILIAN_PORTUGUESE: Record<MailKind, MailText> = {
     action: 'Desbloquear conta',
     footnote: 'Se outra pessoa estava tentando adivinhar, uma senha nova e longa a mantém do lado de fora.',
   },
+  'approve-new-email': {
+    subject: 'Aprove o novo e-mail da sua Conta Firefox',
+    heading: 'Mudando de endereço?',
+    body: 'Digite o código abaixo na página da sua conta em até uma hora, para passar sua conta para este endereço:',
+    action: 'Abrir a página da conta',
+    footnote:
+      'Não foi você? Então outra pessoa sabe sua senha. Não informe o código a ninguém e altere sua senha agora mesmo.',
+  },
+  'verify-new-email': {
+    subject: 'Confirme o novo e-mail da sua Conta Firefox',
+    heading: 'Este é seu novo endereço?',
+    body: 'Digite o código abaixo na página da sua conta em até uma hora, junto com o código enviado ao seu endereço atual.',
+    action: 'Abrir a página da conta',
+    footnote: 'Não foi você? Então não informe o código a ninguém e apague esta mensagem.',
+  },
 };
 
 const TEXTS: Record<MailLanguage, Record<MailKind, MailText>> = { en: ENGLISH, 'pt-BR': BRAZILIAN_PORTUGUESE };
@@ -116,6 +146,11 @@ const TEXTS: Record<MailLanguage, Record<MailKind, MailText>> = { en: ENGLISH, '
 const OTP_LABELS: Record<MailLanguage, string> = {
   en: 'Or paste this code into the app in which you requested the reset. Do not share it',
   'pt-BR': 'Ou cole este código no aplicativo em que você pediu a redefinição. Não o compartilhe',
+};
+
+const EMAIL_CODE_LABELS: Record<MailLanguage, string> = {
+  en: 'Your code. Do not share it',
+  'pt-BR': 'Seu código. Não o compartilhe',
 };
 
 /** Returns the best supported match for an Accept-Language header, falling back to English. */
@@ -138,6 +173,11 @@ export function mailText(mail: Mail, language: MailLanguage): MailText {
 function textOfKind(mail: Mail, language: MailLanguage): MailText {
   if (mail.kind === 'reset-password' && mail.context.showsOtp === true)
     return { ...TEXTS[language][mail.kind], otp: { label: OTP_LABELS[language], value: formatResetOtp(mail) } };
+  if (mail.kind === 'approve-new-email' || mail.kind === 'verify-new-email') {
+    const text = TEXTS[language][mail.kind];
+    const body = 'newEmail' in mail ? `${text.body} ${mail.newEmail}` : text.body;
+    return { ...text, body, otp: { label: EMAIL_CODE_LABELS[language], value: mail.code } };
+  }
   if (!isNotice(mail)) return TEXTS[language][mail.kind];
   const { prefix, notices, pairing, ...defaults } = NOTICE_TEXTS[language];
   const { more, ...pairingText } = pairing;

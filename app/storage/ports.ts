@@ -105,6 +105,18 @@ export interface NewPassword {
   readonly spellingGeneration?: SealedAccountRecord['spellingGeneration'];
 }
 
+export interface EmailChange {
+  readonly seenGeneration: number;
+  /** The same password, salted with the new address. */
+  readonly password: NewPassword;
+  /** `seen` is the security record that the caller read. */
+  readonly security: { readonly seen: string; readonly sealedSecurity: string };
+  readonly address: Pick<AccountRecord, 'email' | 'normalizedEmail'>;
+  /** The unverified account that has the address. It is deleted, unless it has been verified meanwhile. */
+  readonly replacesUid: Hex | undefined;
+  readonly events: readonly AccountEvent[];
+}
+
 /**
  * The operations from which the dbwriter's commands are built. Each is atomic. Its `events` are in the feed before it
  * is acknowledged, and are never delivered if it was not applied.
@@ -173,6 +185,15 @@ interface AccountOperations {
       events: readonly AccountEvent[];
     },
   ): Promise<'set' | 'generation-moved' | 'unknown-account'>;
+  /** False on Cassandra, where the address is the key of the account's row, and no write can move a row atomically. */
+  canChangeEmail(): Promise<boolean>;
+  /**
+   * Atomically writes the address, the password fields and the security record. Sessions and refresh tokens move to the
+   * new generation with their devices, and one-time tokens are revoked. If callers race for an address, one gets it.
+   * @returns `conflict` if the generation or the security record has changed, or the account is deleted. Only `set`
+   * writes anything.
+   */
+  changeEmail(account: AccountKey, change: EmailChange): Promise<'set' | 'email-taken' | 'conflict'>;
   /**
    * Replaces the security record, if it still equals `seen`, the one that the caller read. If callers race with the
    * same `seen`, even in different regions, at most one gets `set`. A deleted account gives `conflict` too.

@@ -1,7 +1,7 @@
 /** The accounts API client for Node and browsers. It stores no sessions or tokens: callers pass them to each method. */
 import { type AccountKeys, type ClientCredentials } from './onepw.ts';
 import { type TransportOptions } from './transport.ts';
-import type { AttachedClient, BrowserIdPublicKey, Device, DeviceChange, ForgotCodeSent, MailOptions, MailStatus, PasswordAction, Session, StartedReset, SyncData } from './types.ts';
+import type { AttachedClient, BrowserIdPublicKey, Device, DeviceChange, EmailChange, ForgotCodeSent, MailOptions, MailStatus, PasswordAction, Session, StartedReset, SyncData } from './types.ts';
 export type * from './types.ts';
 export type AccountsClientOptions = Pick<TransportOptions, 'url'> & Partial<TransportOptions> & {
     /** Overrides password hashing, for callers that already have credentials, such as load generators. */
@@ -138,6 +138,12 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         sessionToken?: string;
         keys?: boolean;
     }) => Promise<Session | undefined>;
+    /** Emails the two codes for `changeEmail`. The session must have signed in within 10 minutes. */
+    sendEmailCodes: (sessionToken: string, newEmail: string) => Promise<{
+        expiresAt: number;
+    }>;
+    /** Changes the email address, and preserves the password, keys and sessions. */
+    changeEmail: ({ newEmail, codes, sessionToken, ...credentials }: EmailChange) => Promise<void>;
     sendForgotCode: (email: string, mail?: MailOptions) => Promise<ForgotCodeSent>;
     /**
      * Resends the same code. This service gets the email address from the token, but Mozilla's original server requires

@@ -58,6 +58,13 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         const started = await post('/v1/password/change/start', { email, oldAuthPW: authPW }, optionalSession(sessionToken));
         return { ...started, email, unwrapBkey };
     });
+    /** Fetches kB, and wraps it for another password or address. @returns what the request that finishes the change needs */
+    const wrapKbAgain = async (started, { email, password }) => {
+        const { kB } = await fetchKeys(started);
+        const { authPW, unwrapBkey } = await deriveCredentials(email, password);
+        const fields = { authPW, wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)), email };
+        return { fields, unwrapBkey, token: deriveTokenKeys('passwordChangeToken', started.passwordChangeToken) };
+    };
     const startReset = (passwordForgotToken, code, { keep = false } = {}) => {
         const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
         return post(`/v1/password/forgot/verify_code${keep ? '?keep=true' : ''}`, { code }, token);
@@ -114,17 +121,19 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
         changePassword: async ({ email, oldPassword, newPassword, sessionToken, keys = false, }) => {
             const started = await startPasswordChange({ email, password: oldPassword }, sessionToken);
-            const { kB } = await fetchKeys(started);
-            const { authPW, unwrapBkey } = await deriveCredentials(started.email, newPassword);
-            const body = {
-                authPW,
-                wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
-                email: started.email,
-                sessionToken: optionalSession(sessionToken)?.id,
-            };
-            const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
+            const { fields, unwrapBkey, token } = await wrapKbAgain(started, { email: started.email, password: newPassword });
+            const body = { ...fields, sessionToken: optionalSession(sessionToken)?.id };
             const changed = await post(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
             return sessionToken === undefined ? undefined : { verified: started.verified, ...changed, unwrapBkey };
+        },
+        /** Emails the two codes for `changeEmail`. The session must have signed in within 10 minutes. */
+        sendEmailCodes: (sessionToken, newEmail) => post('/v1/account/email/send_codes', { email: newEmail }, sessionKeys(sessionToken)),
+        /** Changes the email address, and preserves the password, keys and sessions. */
+        changeEmail: async ({ newEmail, codes, sessionToken, ...credentials }) => {
+            const started = await startPasswordChange(credentials, sessionToken);
+            const wrapped = await wrapKbAgain(started, { email: newEmail, password: credentials.password });
+            const body = { ...wrapped.fields, codes, sessionToken: sessionKeys(sessionToken).id };
+            await post('/v1/account/email/change', body, wrapped.token);
         },
         sendForgotCode: (email, mail = {}) => post('/v1/password/forgot/send_code', { email, ...mail }),
         /**

@@ -125,3 +125,13 @@ export interface PairingRequest {
     /** Whether the phone is on the caller's network. Absent if the addresses do not tell. */
     readonly isSameNetwork?: boolean;
 }
+export interface EmailChange {
+    /** The present address. */
+    readonly email: string;
+    readonly password: string;
+    /** A session that signed in within 10 minutes, with the second factor if the account has one. */
+    readonly sessionToken: string;
+    readonly newEmail: string;
+    /** Both emailed codes, or the operator's code. */
+    readonly codes: readonly string[];
+}

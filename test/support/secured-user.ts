@@ -7,16 +7,24 @@ import type { AccountsService } from './accounts-service.ts';
 import { enroll, totpCode } from './authenticator.ts';
 import { PUBLIC_URL } from './store-fixture.ts';
 
-/** @param onResponse is called with the path, and throws to lose the response */
-export function clientOf({ app, fixture }: AccountsService, onResponse?: (path: string) => void) {
+/**
+ * @param onResponse is called with the path, and throws to lose the response
+ * @param options `isSalted` makes the keys depend on the email address, as those of a real client do
+ */
+export function clientOf(
+  { app, fixture }: AccountsService,
+  onResponse?: (path: string) => void,
+  { isSalted = false } = {},
+) {
+  const secretOf = (email: string, password: string) => (isSalted ? `${email} ${password}` : password);
   return createAccountsClient({
     url: PUBLIC_URL,
     retriesMax: 0,
     now: () => fixture.clock.now,
     deriveCredentials: async (email, password) => ({
       email,
-      authPW: hash('sha256', password),
-      unwrapBkey: hash('sha3-256', password, 'buffer'),
+      authPW: hash('sha256', secretOf(email, password)),
+      unwrapBkey: hash('sha3-256', secretOf(email, password), 'buffer'),
     }),
     fetch: async (url, init) => {
       const { statusCode, body } = await app.inject({

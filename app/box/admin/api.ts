@@ -6,6 +6,7 @@ import type { BackupList, BackupStatus } from '../backup/schedule/status.ts';
 export const ACCOUNT_ACTIONS = {
   invite: 'Invite',
   'reset-link': 'Reset link',
+  'change-email': 'Change email',
   verify: 'Verify',
   'sign-out': 'Sign out',
   lock: 'Lock',
@@ -125,4 +126,6 @@ export interface ActionResult {
     /** What the link does to the user's Sync data. Undefined for an invitation. */
     readonly warning?: string | undefined;
   };
+  /** With this code, the user changes their email address. */
+  readonly code?: { readonly text: string; readonly instructions: string; readonly expiresAt: number };
 }

@@ -41,6 +41,11 @@ export async function readResetWarning(writer: OperatorWriter, account: string):
   return describeResetEffect(shown.account.recoveryKey);
 }
 
+/** What the user does with the code of `change-email`. */
+export function describeEmailCode(email: string): string {
+  return `On their account page, they choose “Change email address”, then “I already have a code”, and enter ${email}, the code and their password.`;
+}
+
 /** Describes the account after an action whose outcome was `changed` or `unchanged`. */
 export function describeSuccess(name: string, outcome: string): string {
   return SUCCESSES[name]?.[outcome] ?? outcome;
@@ -60,6 +65,9 @@ export function describeFailure(
     'email-taken': `already has an account; for a new password, use ${refer('reset-link')}`,
     locked: `the account is locked; use ${refer('unlock')} first`,
     contested: `signed up more than once, so the password may be an attacker's; use ${refer('invite')} instead`,
+    'address-taken': 'the new address has another account',
+    'not-active': `the change needs a verified account whose password works; use ${refer('reset-link')} first`,
+    'not-supported': 'changing the email address is not supported on Cassandra',
     'not-enabled': 'older releases do not support this; run `picl-idp cluster enable-account-security ENV` first',
     unconfirmed: `applied, but not confirmed by ${regionNames}, where the account may still be usable; run the command again once replication has recovered`,
     unreachable: `may not be applied in any region, because there is no response from ${regionNames}; run the command again once the regions are connected`,

@@ -2,6 +2,7 @@
 
 import {
   type AccountActionName,
+  describeEmailCode,
   describeFailure,
   describeSuccess,
   readResetWarning,
@@ -21,11 +22,10 @@ interface ActionOptions extends TargetOptions {
   readonly yes?: boolean;
 }
 
-interface Action {
-  readonly name: AccountActionName | 'show';
-  /** An email address or a uid. */
-  readonly account: string;
-}
+/** `account` is an email address or a uid. */
+type Action =
+  | { readonly name: AccountActionName | 'show'; readonly account: string }
+  | { readonly name: 'change-email'; readonly account: string; readonly email: string };
 
 /** @returns the exit code. An account that is already in the requested state counts as a success. */
 export async function runAction(action: Action, options: ActionOptions, output: Output): Promise<number> {
@@ -44,6 +44,10 @@ export async function runAction(action: Action, options: ActionOptions, output: 
     if (warning !== undefined) output.error(warning);
     output.error(`Give this link only to ${action.account}. It works once, until ${formatTime(result.expiresAt)}:`);
     output.log(result.link);
+  } else if (result.outcome === 'code' && action.name === 'change-email') {
+    output.error(`Give this code only to the owner of ${action.account}. ${describeEmailCode(action.email)}`);
+    output.error(`It works once, until ${formatTime(result.expiresAt)}:`);
+    output.log(result.code);
   } else
     output.log(
       `${action.account}: ${describeSuccess(action.name, result.outcome)}${action.name === 'delete' ? PURGE_NOTE : ''}`,
@@ -51,7 +55,9 @@ export async function runAction(action: Action, options: ActionOptions, output: 
   return failure === undefined ? EXIT_OK : EXIT_FAILURE;
 }
 
-async function send(writer: OperatorWriter, { name, account }: Action, { yes }: ActionOptions) {
+async function send(writer: OperatorWriter, action: Action, { yes }: ActionOptions) {
+  const { name, account } = action;
+  if (name === 'change-email') return writer.operatorChangeEmail({ account, email: action.email });
   if (name === 'show') return writer.operatorShow({ account });
   if (name !== 'delete' || yes === true) return sendAccountAction(writer, name, account);
   const shown = await writer.operatorShow({ account });

@@ -40,6 +40,16 @@ export function accountsCommand(): Command {
       .action(action(name));
     if (name === 'delete') command.option('--yes', 'do not ask', false);
   }
+  add(
+    'change-email',
+    "Prints a code with which the user changes their address without the old mailbox. Check the user's identity first, and the new address, which is not verified.",
+  )
+    .argument('<account>', 'email address or uid', parseAccount)
+    .argument('<address>', 'new email address', parseAddress)
+    .action(async (account: string, email: string, options) => {
+      const { runAction } = await import('./actions.ts');
+      process.exitCode = await runAction({ name: 'change-email', account, email }, options, console);
+    });
   return accounts;
 }
 

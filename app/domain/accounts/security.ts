@@ -1,8 +1,10 @@
 /**
- * An account's security record: its second factor, recovery key and operator lock. The record is stored as one
- * encrypted value, `KEYID.HEX.VERSION`, so stores and the journal can order and copy it without knowing its contents.
+ * An account's security record: its second factor, recovery key, operator lock and changes of address. The record is
+ * stored as one encrypted value, `KEYID.HEX.VERSION`, so stores and the journal can order and copy it without knowing
+ * its contents.
  */
 
+import type { PendingEmails } from './email-change.ts';
 import { nextGeneration } from './generation.ts';
 import type { Hex } from './hex.ts';
 import { openWithKeyring, type RandomBytes, type SealingKeyring, sealWithKeyring } from './sealing.ts';
@@ -15,8 +17,17 @@ export interface Security {
   readonly recoveryKey?: RecoveryKey | undefined;
   /** When an operator locked the account. Unlike `lockedAt`, no emailed link lifts this lock. */
   readonly suspendedAt?: number | undefined;
-  /** An operator has revoked all lower generations. A restore can take the account's own generation below it. */
+  /**
+   * An operator or a change of address has revoked all lower generations. A restore can take the account's own
+   * generation below it.
+   */
   readonly minGeneration?: number | undefined;
+  readonly pendingEmails?: PendingEmails | undefined;
+  /**
+   * The address of the last change, which gets the account's email. A restore can take the account back to an earlier
+   * address, whose owner must not be able to reset the password. Its journal reapplies this record.
+   */
+  readonly mailbox?: string | undefined;
 }
 
 interface RecoveryKey {

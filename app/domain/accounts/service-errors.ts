@@ -88,6 +88,11 @@ export const SERVICE_ERRORS = {
     statusCode: 403,
     message: 'A session for pairing or the password history cannot do this: sign in without that reason',
   },
+  EMAIL_CHANGE_UNSUPPORTED: {
+    errno: 1106,
+    statusCode: 400,
+    message: 'Changing the email address is not supported on this server, which uses Cassandra',
+  },
 } as const satisfies Record<string, ServiceErrorDefinition>;
 
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;

@@ -17,6 +17,8 @@ const TTL_SECONDS = {
   device_disconnected: 5 * HOUR_SECONDS,
   password_changed: 6 * HOUR_SECONDS,
   password_reset: 6 * HOUR_SECONDS,
+  // Without it, a client still fetches the profile when its copy is two minutes old.
+  profile_updated: 0,
   account_destroyed: 5 * HOUR_SECONDS,
 } as const;
 

@@ -1,7 +1,7 @@
 /** Shared schemas for request fields, used for validation, types and the OpenAPI document. */
 
 import * as z from 'zod';
-import { isEmailAddress } from '../../domain/accounts/email-address.ts';
+import { isEmailAddress, isNewEmailAddress } from '../../domain/accounts/email-address.ts';
 import { isRedirectUrl } from '../../domain/accounts/redirect-url.ts';
 import { userKeyed } from '../../platform/settings/user-keyed.ts';
 import { missingParameter } from './route.ts';
@@ -23,6 +23,11 @@ export const hex = (characters: number) =>
 export const base64url = (characters: number) => z.string().length(characters).regex(BASE64URL);
 
 export const emailAddress = z.string().max(255).refine(isEmailAddress, { error: 'an e-mail address' });
+
+/** The address of a new account, or an account's new address. */
+export const newEmailAddress = emailAddress.pipe(
+  z.string().refine(isNewEmailAddress, { error: 'an address without quotes or punctuation' }),
+);
 
 export const service = z
   .string()

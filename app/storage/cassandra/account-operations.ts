@@ -27,6 +27,8 @@ type AccountOperations = Pick<
   | 'confirmedAccount'
   | 'replicateAccount'
   | 'setPassword'
+  | 'canChangeEmail'
+  | 'changeEmail'
   | 'setSecurity'
   | 'isSecurityEnabled'
   | 'resealSecrets'
@@ -58,6 +60,8 @@ export function createAccountOperations(context: StoreContext, feed: EventFeed):
       feed.withEvents('set', { account, events }, (deadline) =>
         setPassword(context, { account, ...options, deadline }),
       ),
+    canChangeEmail: async () => false,
+    changeEmail: () => Promise.reject(new RangeError('Cassandra cannot change an email address')),
     setSecurity: (account, { events, ...options }) =>
       feed.withEvents('set', { account, events }, (deadline) =>
         setSecurity(context, { account, ...options, deadline }),

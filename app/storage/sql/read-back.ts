@@ -33,6 +33,10 @@ export function withReadBack<Store extends AccountStore>(store: Store, database:
       const row = { uid: account.uid, sealedSecrets: options.password.sealedSecrets };
       return store.setPassword(account, options).catch(ifStored('accounts', row, 'set'));
     },
+    changeEmail: (account, change) => {
+      const row = { uid: account.uid, sealedSecrets: change.password.sealedSecrets };
+      return store.changeEmail(account, change).catch(ifStored('accounts', row, 'set'));
+    },
     setSecurity: (account, options) => {
       const row = { uid: account.uid, sealedSecurity: options.sealedSecurity };
       return store.setSecurity(account, options).catch(ifStored('accounts', row, 'set'));

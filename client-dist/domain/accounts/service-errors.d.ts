@@ -296,6 +296,11 @@ export declare const SERVICE_ERRORS: {
         readonly statusCode: 403;
         readonly message: 'A session for pairing or the password history cannot do this: sign in without that reason';
     };
+    readonly EMAIL_CHANGE_UNSUPPORTED: {
+        readonly errno: 1106;
+        readonly statusCode: 400;
+        readonly message: 'Changing the email address is not supported on this server, which uses Cassandra';
+    };
 };
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;
 /** Additional fields of an error response, such as `email`, `retryAfter` or `tries`. */

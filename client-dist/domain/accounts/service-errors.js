@@ -81,6 +81,11 @@ export const SERVICE_ERRORS = {
         statusCode: 403,
         message: 'A session for pairing or the password history cannot do this: sign in without that reason',
     },
+    EMAIL_CHANGE_UNSUPPORTED: {
+        errno: 1106,
+        statusCode: 400,
+        message: 'Changing the email address is not supported on this server, which uses Cassandra',
+    },
 };
 /** Creates an error that is sent to the client as defined in `SERVICE_ERRORS`, with `extras` added to the body. */
 export function serviceError(code, { extras = {}, message, ...options } = {}) {

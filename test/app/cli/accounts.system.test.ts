@@ -110,6 +110,22 @@ test('a second factor is removed, and its use is logged in UTC without its secre
   for (const hidden of [secret, ...backupCodes]) expect(box.logs()).not.toContain(hidden);
 });
 
+test("the operator's code moves an account to an address that may not sign up, and is not logged", async () => {
+  const user = { email: 'hal@example.com', password: 'a password' };
+  const { uid, sessionToken } = await client().createAccount({ ...user, preVerified: true });
+  expect(await accounts('change-email', uid, 'bo@example.com')).toMatchObject({
+    code: 1,
+    stderr: `${uid}: the new address has another account\n`,
+  });
+  const { stdout, stderr } = await accounts('change-email', user.email, ' hal@example.net ');
+  expect(stdout).toMatch(/^([A-Z2-7]{4}-){3}[A-Z2-7]{4}\n$/);
+  expect(stderr).toContain('enter hal@example.net, the code and their password');
+  await client().changeEmail({ ...user, sessionToken, newEmail: 'hal@example.net', codes: [stdout] });
+  expect(await json('show', uid)).toMatchObject({ account: { email: 'hal@example.net' } });
+  await eventually(() => expect(box.logs()).toMatch(new RegExp(`"command":"changeEmail".*"uid":"${uid}"`)));
+  for (const hidden of [stdout.trim(), 'hal@']) expect(box.logs()).not.toContain(hidden);
+});
+
 test('a password change needs the old password, even with a session', async () => {
   const email = 'gil@example.com';
   const { sessionToken } = await client().createAccount({ email, password: 'a password', preVerified: true });

@@ -42,6 +42,7 @@ const EXCEPTIONS = {
     '/v1/complete_unlock_account',
     'X-Unlock-Code',
   ],
+  'the codes for a change of address': ['pendingEmails', 'X-Email-Change-Code'],
   'the one-time password in a reset email': ['X-Password-Forgot-Otp'],
   'the link to set up Sync, which is emailed after verification': ['syncUrl'],
   'an unused invitation': [],
@@ -49,7 +50,7 @@ const EXCEPTIONS = {
 };
 
 /** The fields of the security record and the email headers with which no user can sign in. */
-const NOT_CREDENTIALS = ['setup', 'suspendedAt', 'minGeneration', 'X-Link', 'X-Uid', 'X-Service-ID'];
+const NOT_CREDENTIALS = ['setup', 'suspendedAt', 'minGeneration', 'mailbox', 'X-Link', 'X-Uid', 'X-Service-ID'];
 
 /** Reads names that exist only as types or inside a function. @param section selects the text to search */
 function namesIn(file: string, section: RegExp, name: RegExp): readonly string[] {

@@ -21,6 +21,8 @@ const STATES: Readonly<Record<Account['state'], string>> = {
 
 const QUESTIONS: Partial<Record<AccountAction, (email: string) => string>> = {
   verify: (email) => `Verify ${email}? Check first that the owner of the address made this sign-up.`,
+  'change-email': (email) =>
+    `Create a code with which ${email} changes their address? Check their identity first, and the new address, which is not verified.`,
   'sign-out': (email) => `Sign out all devices of ${email}? Links that you gave them stop working too.`,
   lock: (email) => `Lock ${email}? Their devices stop syncing, and they cannot sign in until you unlock the account.`,
   'remove-second-factor': (email) => `Turn off two-step authentication for ${email}? Check their identity first.`,
@@ -29,13 +31,15 @@ const QUESTIONS: Partial<Record<AccountAction, (email: string) => string>> = {
 
 /** @returns a function that loads the sections' data */
 export function setUpAccounts(): () => Promise<unknown> {
-  const send = (action: AccountAction, account: string) => change('accounts', { action, account }, load);
+  const send = (action: AccountAction, account: string, email?: string) =>
+    change('accounts', { action, account, email }, load);
   const toRow = (account: Account): UserRow => {
     const { uid, email, createdAt, devices, storageBytes } = account;
     const actions = actionsFor(account).map((action) => ({
       label: action === 'reset-link' && account.state === 'invited' ? 'New invitation' : ACCOUNT_ACTIONS[action],
       question: questionFor(action, account),
-      run: () => send(action, uid),
+      inputLabel: action === 'change-email' ? 'New email address' : undefined,
+      run: (newEmail?: string) => send(action, uid, newEmail),
     }));
     const details = `Created ${formatTime(createdAt)} · devices: ${devices} · uid ${uid}`;
     return {
@@ -83,6 +87,7 @@ function actionsFor({ state, secondFactor }: Account): readonly AccountAction[] 
   if (state === 'unverified') actions.push('verify');
   if (state === 'locked' || state === 'locked-out') actions.push('unlock');
   if (state !== 'locked') actions.push('reset-link', 'sign-out', 'lock');
+  if (state === 'active') actions.push('change-email');
   if (secondFactor) actions.push('remove-second-factor');
   return [...actions, 'delete'];
 }

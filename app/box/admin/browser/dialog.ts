@@ -9,7 +9,9 @@ export interface DialogAction {
   readonly label: string;
   /** What the operator must confirm first. It names the user. */
   readonly question: string | undefined;
-  readonly run: () => Promise<ActionResult>;
+  /** Adds a text field to the question. `run` gets its value. */
+  readonly inputLabel?: string | undefined;
+  readonly run: (input?: string) => Promise<ActionResult>;
 }
 
 interface EditableNote {
@@ -70,15 +72,27 @@ function createNoteEditor(user: DialogUser, { text, save }: EditableNote): HTMLE
 /** Shows the result of an action in the dialog, which it opens if necessary. @returns the message for the status line */
 export async function showResult(name: string, action: Promise<ActionResult>): Promise<string> {
   const changesBefore = changes;
-  const { message, link } = await withName(name, action);
+  const { message, link, code } = await withName(name, action);
+  const secretKind = (link && 'link') ?? (code && 'code');
   if (changes !== changesBefore)
-    return link === undefined ? message : `${name}: the link arrived too late to be shown. Create another.`;
-  if (link === undefined) {
-    show(name);
-    return message;
-  }
-  showLink(name, link);
-  return '';
+    return secretKind === undefined
+      ? message
+      : `${name}: the ${secretKind} arrived too late to be shown. Create another.`;
+  if (link !== undefined) showLink(name, link);
+  else if (code !== undefined) showCode(name, code);
+  else show(name);
+  return secretKind === undefined ? message : '';
+}
+
+function showCode(name: string, { text, instructions, expiresAt }: NonNullable<ActionResult['code']>): void {
+  const copyButton = createButton('Copy the code', '', () => void runAction([copyButton], () => copy(text)));
+  show(
+    name,
+    create('p', '', `Give this code only to the owner of ${name}. It works once, until ${formatTime(expiresAt)}.`),
+    create('p', 'hint', instructions),
+    create('p', 'secret', text),
+    create('div', 'buttons', copyButton),
+  );
 }
 
 function showLink(name: string, { url, qrCode, expiresAt, warning }: NonNullable<ActionResult['link']>): void {
@@ -108,11 +122,16 @@ export async function withName(name: string, action: Promise<ActionResult>): Pro
 
 function ask(user: DialogUser, action: DialogAction): void {
   const cancel = createButton('Cancel', 'second', () => showActions(user));
-  const confirm = createButton(action.label, 'danger', () => run(user, action));
+  const { inputLabel } = action;
+  const input = inputLabel === undefined ? undefined : create('input', '');
+  const confirm = createButton(action.label, 'danger', () => run(user, { run: () => action.run(input?.value) }));
+  // Enter in the field clicks the form's submit button.
+  if (input !== undefined) confirm.type = 'submit';
   show(
     user.name,
     ...createWarning(user.warning),
     create('p', 'warning', action.question ?? ''),
+    ...(input === undefined ? [] : [create('label', '', inputLabel ?? '', input)]),
     create('div', 'buttons', cancel, confirm),
   );
 }

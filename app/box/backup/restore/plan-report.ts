@@ -153,7 +153,7 @@ export function formatPlan(accounts: 'kept' | 'restored', plan: Plan | undefined
   const lines = [
     accounts === 'kept'
       ? 'The present accounts stay.'
-      : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end.',
+      : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end. A changed email address goes back too, so its old mailbox can reset the password.',
     ...(plan === undefined
       ? ['The backup has no Sync data.']
       : [...formatPeople(plan, 'backup'), ...recoveryAdvice(plan, store)]),

@@ -1,5 +1,5 @@
 /**
- * Revokes an account's storage tokens whenever its generation rises: at a password change, reset, lock or sign-out.
+ * Revokes an account's storage tokens whenever its generation rises, as at a password change, reset or lock.
  * The command tries once, and the account event feed delivers what a crash or a storage outage has left undone.
  */
 
@@ -7,7 +7,7 @@ import { REVOCATION_RETENTION_MS } from '../../../domain/assignments/token-paylo
 import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
 import { forEachConcurrent } from '../../../platform/concurrency/for-each-concurrent.ts';
 import type { Log } from '../../../platform/log/log.ts';
-import type { AccountStore } from '../../../storage/ports.ts';
+import type { AccountStore, NewPassword } from '../../../storage/ports.ts';
 import { type EventRelayOptions, startEventRelay } from '../events/relay.ts';
 import type { SyncData } from './sync-data.ts';
 
@@ -19,7 +19,7 @@ const RELAY = { intervalMs: 10_000, batchSize: 200 } as const;
 const RELAY_CONCURRENCY = 4;
 
 /**
- * Returns a view of the store whose `setPassword` also revokes storage tokens. A failure to revoke is only logged.
+ * Returns a view of the store that revokes storage tokens when it raises a generation. A failure is only logged.
  * @param options.inBackground does not wait for the storage service. A write across regions has no time to spare.
  */
 export function withTokenRevocation<Store extends AccountStore>(
@@ -28,18 +28,21 @@ export function withTokenRevocation<Store extends AccountStore>(
   log: Log,
   { inBackground = false } = {},
 ): Store {
-  const setPassword: AccountStore['setPassword'] = async (account, change) => {
-    const outcome = await store.setPassword(account, change);
+  const revokeAfter = async <Outcome>(write: Promise<Outcome>, uid: string, { generation }: NewPassword) => {
+    const outcome = await write;
     if (outcome !== 'set') return outcome;
-    const revocation = syncData.revokeTokens(account.uid, change.password.generation);
-    const warn = (err: unknown) =>
-      log.warn({ err, uid: account.uid }, 'storage tokens are not revoked yet: will retry');
+    const revocation = syncData.revokeTokens(uid, generation);
+    const warn = (err: unknown) => log.warn({ err, uid }, 'storage tokens are not revoked yet: will retry');
     if (inBackground) revocation.catch(warn);
     else await withTimeout(revocation, WAIT_TIMEOUT_MS).catch(warn);
     return outcome;
   };
+  const writes: Pick<AccountStore, 'setPassword' | 'changeEmail'> = {
+    setPassword: (account, change) => revokeAfter(store.setPassword(account, change), account.uid, change.password),
+    changeEmail: (account, change) => revokeAfter(store.changeEmail(account, change), account.uid, change.password),
+  };
   // A lazy store is a proxy, whose methods cannot be spread.
-  return Object.create(store, { setPassword: { value: setPassword } });
+  return Object.create(store, Object.getOwnPropertyDescriptors(writes));
 }
 
 interface RevocationRelayOptions extends Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'intervalMs' | 'onError'> {

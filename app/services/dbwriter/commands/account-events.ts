@@ -43,6 +43,11 @@ export function passwordEvent(
   return { kind, uid, at, details: { generation } };
 }
 
+/** Revokes the tokens of older generations, as a password change does. It is not journaled. */
+export function signOutEvent({ uid, generation }: Pick<AccountRecord, 'uid' | 'generation'>, at: number): AccountEvent {
+  return { kind: 'passwordChange', uid, at, details: { generation, reason: 'sign-out' } };
+}
+
 export function deleteEvent(uid: string, at: number): AccountEvent {
   return { kind: 'delete', uid, at, details: {} };
 }

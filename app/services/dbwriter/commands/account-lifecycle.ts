@@ -23,8 +23,9 @@ import {
   readAccountWithSecrets,
   rejectWeakVerifier,
 } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, tryQueueEmail, withNotices } from './context.ts';
+import { type CommandContext, CommandRefused } from './context.ts';
 import { tryPutDevice } from './devices.ts';
+import { tryQueueEmail, withNotices } from './emails.ts';
 import { issueSession } from './new-tokens.ts';
 import { authorizePasswordAction } from './security-record.ts';
 

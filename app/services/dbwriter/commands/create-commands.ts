@@ -5,6 +5,8 @@ import { createAccountLifecycle } from './account-lifecycle.ts';
 import type { CommandContext } from './context.ts';
 import { createDeviceCommands } from './device-commands.ts';
 import { createDevices } from './devices.ts';
+import { changeEmail } from './email-change.ts';
+import { sendEmailCodes } from './email-codes.ts';
 import { createEmailVerification } from './email-verification.ts';
 import { createOauth } from './oauth.ts';
 import { createPasswordForgot } from './password-forgot.ts';
@@ -33,6 +35,8 @@ export function createCommands(context: CommandContext): AccountWriter {
     ...createDeviceCommands(context),
     ...createOauth(context),
     ...createSyncDataCommands(context),
+    sendEmailCodes: (input) => sendEmailCodes(context, input),
+    changeEmail: (input) => changeEmail(context, input),
     checkLimit: (input) => limits.check(input),
     ban: async (input) => {
       await limits.ban(input);

@@ -3,7 +3,8 @@
 import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
-import { type CommandContext, sendNotice } from './context.ts';
+import type { CommandContext } from './context.ts';
+import { sendNotice } from './emails.ts';
 
 /** Emails the user if this combination of browser, operating system and address has not signed in recently. */
 export async function notifyOfNewDevice(

@@ -7,8 +7,10 @@ import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import { OPERATOR } from '../../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
+import { signOutEvent } from './account-events.ts';
 import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
-import { type CommandContext, withNotices } from './context.ts';
+import type { CommandContext } from './context.ts';
+import { withNotices } from './emails.ts';
 import { securityEvent, updateSecurity } from './security-record.ts';
 
 /** Attempts when the password or the security record changes concurrently, as in a burst of wrong codes. */
@@ -83,8 +85,8 @@ async function tryRevokeAll(
 }
 
 /**
- * Raises the generation if a restore has undone {@link revokeAccountCredentials}. Token servers would otherwise reject
- * the credentials of a new sign-in along with the revoked ones.
+ * Raises the generation if a restore has undone {@link revokeAccountCredentials} or a change of address. Token servers
+ * would otherwise reject the credentials of a new sign-in along with the revoked ones.
  */
 export async function raiseGenerationAfterRestore(
   context: CommandContext,
@@ -107,6 +109,5 @@ function generationChange(context: CommandContext, account: SealedAccountRecord)
   const [spelling, ...alternatives] = likelySpellings(account);
   const knownSpelling = alternatives.length === 0 && { spelling, spellingGeneration: generation };
   const password = { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...knownSpelling };
-  const events = [{ kind: 'passwordChange', uid, at: now(), details: { generation, reason: 'sign-out' } }] as const;
-  return { seenGeneration, password, events };
+  return { seenGeneration, password, events: [signOutEvent({ uid, generation }, now())] };
 }

@@ -15,7 +15,8 @@ import type { OneTimeToken } from '../../../storage/token-codec.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
 import { decryptSecrets, encryptSecrets, sameCode } from './account-secrets.ts';
-import { type CommandContext, tryQueueEmail } from './context.ts';
+import type { CommandContext } from './context.ts';
+import { tryQueueEmail } from './emails.ts';
 import { decryptTokenAndCode, issueForgotToken, issueOneTimeToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
 

@@ -5,6 +5,7 @@ import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { xorBytes } from '../../../domain/accounts/key-bundle.ts';
 import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
+import type { NewPassword } from '../../../storage/ports.ts';
 import {
   type AccountRecord,
   type DeviceRecord,
@@ -14,7 +15,8 @@ import {
 import type { OneTimeToken } from '../../../storage/token-codec.ts';
 import { passwordEvent, verificationEvents } from './account-events.ts';
 import { type AccountSecrets, decryptSecrets, encryptSecrets, rejectWeakVerifier } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, type Notices, withNotices } from './context.ts';
+import { type CommandContext, CommandRefused } from './context.ts';
+import { type Notices, withNotices } from './emails.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { notifyOfNewDevice } from './new-device-notice.ts';
 import { issueKeyFetchToken, issueOneTimeToken } from './new-tokens.ts';
@@ -59,7 +61,7 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
       if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
       const { token } = auth;
       const session = await findSessionById(context, input);
-      const rejection = await findSecurityRejection(context, account, async () => session);
+      const rejection = findSecurityRejection(context, account, session?.token);
       if (rejection !== undefined) return rejection;
       const keys = { wrapWrapKb: wrapAgain(input.wrapKb, input.password), keysChangedAt: account.keysChangedAt };
       const device = await findDeviceToInherit(context, account, session);
@@ -123,7 +125,8 @@ function keyOptions({ keyring }: CommandContext, { account, secrets, input }: Kn
   return { secrets, wrapwrapKey: input.password.wrapwrapKey, isPasswordOnly };
 }
 
-function wrapAgain(wrapKb: string, { wrapwrapKey }: PasswordSetInput['password']): Buffer {
+/** Adds the server's encryption to the client's encryption of kB. */
+export function wrapAgain(wrapKb: string, { wrapwrapKey }: PasswordSetInput['password']): Buffer {
   return xorBytes(Buffer.from(wrapKb, 'hex'), Buffer.from(wrapwrapKey, 'hex'));
 }
 
@@ -147,6 +150,8 @@ interface PasswordUpdate {
   readonly notices: Notices<'set'>['kinds'];
 }
 
+type NextPassword = Pick<PasswordUpdate, 'wrapWrapKb' | 'keysChangedAt'> & Pick<PasswordSetInput, 'password'>;
+
 /**
  * Sets the password and increases the account's generation (the password's version) in one conditional write. The write
  * succeeds only if the account still has the generation under which the token was issued. A token therefore sets at
@@ -156,27 +161,12 @@ interface PasswordUpdate {
 async function setPassword(
   context: CommandContext,
   { token, account: previous }: { token: PasswordSetToken; account: SealedAccountRecord },
-  { kind, input, wrapWrapKb, keysChangedAt: keptKeysChangedAt, device, parentId, notices }: PasswordUpdate,
+  { kind, input, wrapWrapKb, keysChangedAt, device, parentId, notices }: PasswordUpdate,
 ) {
-  const { store, keyring, now } = context;
-  const { password } = input;
-  rejectWeakVerifier(context, password);
-  // The user's key is encrypted by XOR with a pad that is derived from the password and salt. A reused salt could
-  // repeat the pad, which would reveal the XOR of the old and new key.
-  if (previous.authSalt === password.authSalt)
-    throw new CommandRefused('password.authSalt: must differ from the one before');
-  const generation = nextGeneration(now(), previous.generation);
-  const { kA } = decryptSecrets(previous, keyring);
-  const secrets: AccountSecrets = { kA, wrapWrapKb, verifyHash: Buffer.from(password.verifyHash, 'hex') };
-  const account: SealedAccountRecord = {
-    ...previous,
-    generation,
-    keysChangedAt: keptKeysChangedAt ?? generation,
-    verifierVersion: password.verifierVersion,
-    authSalt: password.authSalt,
-    sealedSecrets: encryptSecrets(secrets, { uid: previous.uid, generation }, context),
-  };
-  const { keysChangedAt, verifierVersion, authSalt, sealedSecrets } = account;
+  const { store, now } = context;
+  const { fields, secrets } = nextPassword(context, previous, { password: input.password, wrapWrapKb, keysChangedAt });
+  const account: SealedAccountRecord = { ...previous, ...fields };
+  const { generation } = fields;
   const typedSpelling = matchingSpelling(previous, input);
   // Clients salt the password with the exact spelling of the email address. If the client sent no address, assume the
   // spelling that was used to request the reset email.
@@ -186,7 +176,7 @@ async function setPassword(
       : { spelling: typedSpelling, spellingGeneration: generation };
   const write = store.setPassword(previous, {
     seenGeneration: token.generation,
-    password: { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...spellingFields },
+    password: { ...fields, ...spellingFields },
     events: [passwordEvent(kind, account, now())],
   });
   const result = await withNotices(context, { account, kinds: notices, sendOn: 'set', request: input.request }, write);
@@ -198,6 +188,30 @@ async function setPassword(
       ended: await completePasswordSet(context, { account: updated, secrets, input, device, parentId }),
     }
   );
+}
+
+/** Returns the password fields and the secrets of the account's next generation. @throws CommandRefused */
+export function nextPassword(
+  context: CommandContext,
+  previous: SealedAccountRecord,
+  { password, wrapWrapKb, keysChangedAt }: NextPassword,
+): { readonly fields: NewPassword; readonly secrets: AccountSecrets } {
+  rejectWeakVerifier(context, password);
+  // The user's key is encrypted by XOR with a pad that is derived from the password and salt. A reused salt could
+  // repeat the pad, which would reveal the XOR of the old and new key.
+  if (previous.authSalt === password.authSalt)
+    throw new CommandRefused('password.authSalt: must differ from the one before');
+  const generation = nextGeneration(context.now(), previous.generation);
+  const { kA } = decryptSecrets(previous, context.keyring);
+  const secrets: AccountSecrets = { kA, wrapWrapKb, verifyHash: Buffer.from(password.verifyHash, 'hex') };
+  const fields = {
+    generation,
+    keysChangedAt: keysChangedAt ?? generation,
+    verifierVersion: password.verifierVersion,
+    authSalt: password.authSalt,
+    sealedSecrets: encryptSecrets(secrets, { uid: previous.uid, generation }, context),
+  };
+  return { fields, secrets };
 }
 
 /**

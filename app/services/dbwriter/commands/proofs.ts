@@ -57,6 +57,8 @@ const COMMAND_ROUTES = {
   createAuthorizationCode: { method: 'POST', path: '/v1/oauth/authorization', alias: '/v1/authorization' },
   createRefreshToken: { method: 'POST', path: '/v1/oauth/token', alias: '/v1/token' },
   finishPasswordChange: { method: 'POST', path: '/v1/password/change/finish' },
+  sendEmailCodes: { method: 'POST', path: '/v1/account/email/send_codes' },
+  changeEmail: { method: 'POST', path: '/v1/account/email/change' },
   resendForgotCode: { method: 'POST', path: '/v1/password/forgot/resend_code' },
   verifyForgotCode: { method: 'POST', path: '/v1/password/forgot/verify_code' },
   resetAccount: { method: 'POST', path: '/v1/account/reset' },

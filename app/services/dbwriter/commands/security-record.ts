@@ -1,7 +1,7 @@
 /** Updates an account's security record by compare-and-set, and enforces the second factor for other commands. */
 
 import type { SecurityRejection } from '../../../dbwriter-protocol/security-commands.ts';
-import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import type { CommandInput } from '../../../dbwriter-protocol/table.ts';
 import {
   needsCode,
   openSecurity,
@@ -18,7 +18,8 @@ import type { AccountRecord, SealedAccountRecord, SessionRecord } from '../../..
 import { parentTokenId } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { authenticatePassword } from './account-secrets.ts';
-import { type CommandContext, withNotices } from './context.ts';
+import type { CommandContext } from './context.ts';
+import { withNotices } from './emails.ts';
 import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
 import { revokeBeforeFactorRemoval } from './sign-out.ts';
 
@@ -106,24 +107,27 @@ export function isRecentSignIn({ createdAt, lineage }: SessionRecord, now: numbe
 }
 
 /** Changes a security setting. The session must have given the password recently, and the second factor if there is one. */
-export async function changeSetting<Name extends AuthenticatedCommand>(
+export async function changeSetting<Result extends object>(
   context: CommandContext,
-  { command, ...signed }: SignedRequest & { readonly command: Name },
-  update: (security: Security, auth: LiveToken<SessionRecord>) => SecurityUpdate<CommandOutcome<NoInfer<Name>>>,
-): Promise<CommandOutcome<Name> | SecurityRejection> {
+  { command, ...signed }: SignedRequest & { readonly command: AuthenticatedCommand },
+  update: (security: Security, auth: LiveToken<SessionRecord>) => SecurityUpdate<NoInfer<Result> | SecurityRejection>,
+): Promise<Result | SecurityRejection> {
   const auth = await authenticateSession(context, command, signed);
   if (auth === undefined) return { outcome: 'invalid-token' };
   const { account, token } = auth;
   if (!account.verified) return { outcome: 'unverified-account' };
   if (!isRecentSignIn(token, context.now())) return { outcome: 'stale-sign-in' };
-  return updateOwnSecurity<CommandOutcome<Name>>(context, { account, request: signed.request }, (security) =>
+  return updateOwnSecurity<Result>(context, { account, request: signed.request }, (security) =>
     needsCode(security, token.storedId, parentTokenId(token))
       ? { result: { outcome: 'code-required' } }
       : update(security, auth),
   );
 }
 
-/** Verifies the password. If the account has a second factor, the request must also be signed by one of its sessions. */
+/**
+ * Verifies the password. If the account has a second factor, the request must also be signed by one of its sessions.
+ * Another account's session is always refused, because the address may have belonged to that account before.
+ */
 export async function authorizePasswordAction(
   context: CommandContext,
   command: 'destroyAccount' | 'deleteSyncData' | 'startPasswordChange',
@@ -136,20 +140,21 @@ export async function authorizePasswordAction(
   const account =
     command === 'destroyAccount' ? await context.store.confirmedAccount(auth.account, request) : auth.account;
   if (account === undefined) return { outcome: 'unknown-account' };
-  const findSession = async () => proof && authenticateSession(context, command, { proof, request });
-  return (await findSecurityRejection(context, account, findSession)) ?? auth;
+  const session = proof && (await authenticateSession(context, command, { proof, request }))?.token;
+  const rejection = findSecurityRejection(context, account, session);
+  if (rejection !== undefined) return rejection;
+  return session === undefined || session.uid === account.uid ? auth : { outcome: 'unknown-account' };
 }
 
 /** Rejects a client that knows the password if the account is locked, or has a second factor and the client no session. */
-export async function findSecurityRejection(
+export function findSecurityRejection(
   { keyring }: CommandContext,
   account: SealedAccountRecord,
-  findSession: () => Promise<LiveToken<SessionRecord> | undefined>,
-): Promise<{ readonly outcome: 'suspended' } | { readonly outcome: 'code-required' } | undefined> {
+  session: SessionRecord | undefined,
+): { readonly outcome: 'suspended' } | { readonly outcome: 'code-required' } | undefined {
   const { suspendedAt, secondFactor } = openSecurity(account, keyring);
   if (suspendedAt !== undefined) return { outcome: 'suspended' };
   if (secondFactor === undefined) return undefined;
-  const session = (await findSession())?.token;
   const isSignedIn =
     session?.uid === account.uid &&
     session.generation === account.generation &&

@@ -46,6 +46,8 @@ const RATE_LIMITED_KINDS: readonly string[] = [
   'verify-email',
   'reset-password',
   'unlock-account',
+  'approve-new-email',
+  'verify-new-email',
   'new-sign-in',
   PAIRING_MAIL_KIND,
 ];
@@ -312,6 +314,8 @@ function isNeeded(
     case 'unlock-account':
       return account.lockedAt !== null;
     case 'reset-password':
+    case 'approve-new-email':
+    case 'verify-new-email':
       return account.generation === generation;
     default:
       return true;

@@ -9,7 +9,9 @@ import { OPERATOR } from '../../../storage/ports.ts';
 import { isInvited, type SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, verificationEvents } from '../commands/account-events.ts';
-import { type CommandContext, withNotices } from '../commands/context.ts';
+import type { CommandContext } from '../commands/context.ts';
+import { issueOperatorEmailCode } from '../commands/email-codes.ts';
+import { withNotices } from '../commands/emails.ts';
 import {
   removeSecondFactor,
   revokeAccountCredentials,
@@ -87,6 +89,9 @@ export function createOperatorCommands(
     operatorResetLink: withAccount(async (account) =>
       isLocked(account) ? ({ outcome: 'locked' } as const) : issueLink(context, account, contentUrl),
     ),
+
+    operatorChangeEmail: (input) =>
+      withAccount((account) => issueOperatorEmailCode(context, account, input.email))(input),
 
     operatorVerify: withAccount(async (account) => {
       if (isContested(account)) return { outcome: 'contested' };

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { DeviceDescription } from '../../../dbwriter-protocol/values.ts';
-import { isNewEmailAddress, normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken } from '../../../domain/accounts/tokens.ts';
@@ -20,6 +20,7 @@ import {
   KEY_STRETCHING_V2_FIELDS,
   keysQuery,
   mailFields,
+  newEmailAddress,
   reason,
   requirePushKeyPair,
   service as serviceName,
@@ -99,9 +100,7 @@ function createAccount(service: WebheadService): Route {
         : {}),
     }) as z.ZodType<{ keys: boolean; service?: string | undefined; _createdAt?: number | undefined }>,
     body: z.object({
-      email: emailAddress.pipe(
-        z.string().refine(isNewEmailAddress, { error: 'an address without quotes or punctuation' }),
-      ),
+      email: newEmailAddress,
       authPW: hex(64),
       // Skipping email verification is allowed only in development.
       preVerified: development ? z.boolean().optional() : z.never().optional(),

@@ -7,6 +7,7 @@ import { accountLockRoutes } from './account-lock.ts';
 import { attachedClientRoutes } from './attached-clients.ts';
 import { deviceCommandRoutes } from './device-commands.ts';
 import { deviceRoutes } from './devices.ts';
+import { emailChangeRoutes } from './email-change.ts';
 import { oauthRoutes } from './oauth.ts';
 import { pairingRoutes } from './pairing.ts';
 import { passwordRoutes } from './password.ts';
@@ -27,6 +28,7 @@ export function allRoutes(service: WebheadService): readonly Route[] {
     ...recoveryEmailRoutes(service),
     ...passwordRoutes(service),
     ...passwordOtpRoutes(service),
+    ...emailChangeRoutes(service),
     ...secondFactorRoutes(service),
     ...securitySettingsRoutes(service),
     ...deviceRoutes(service),

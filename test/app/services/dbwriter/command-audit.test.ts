@@ -5,6 +5,7 @@ import { pino } from 'pino';
 import { COMMANDS } from '../../../../app/dbwriter-protocol/table.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { bearer } from '../../../support/bearer-fetch.ts';
+import { changeAddress } from '../../../support/email-codes.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
 import { bySession, signUp, storedIdOf } from '../../../support/signed-in-clients.ts';
 import { CONTEXT, proofOf } from '../../../support/store-fixture.ts';
@@ -80,6 +81,7 @@ async function runSecurityCommands(service: Service): Promise<string> {
   await client.verifySessionCode(session, user.nextCode());
   await errnoOf(client.destroyRecoveryKey(session));
   await client.destroyTotp(session);
+  await changeAddress(service, { ...user, owner: session });
   return user.account.uid;
 }
 

@@ -52,6 +52,7 @@ const FIELDS = {
   code: '00'.repeat(16),
   wrapKb: '00'.repeat(32),
   recoveryKeyId: '00'.repeat(16),
+  email: 'new@example.org',
 };
 
 async function run(command: CommandName, signed: object, writer = fixture.writer): Promise<string> {
@@ -83,6 +84,7 @@ test.each<[CommandName, 'GET' | 'POST', string, readonly CredentialKind[], strin
   ['measureSyncData', 'GET', '/v1/account/sync_data', SESSION, 'elsewhere'],
   ['securityStatus', 'GET', '/v1/totp/exists', SIGN_IN, 'done'],
   ['createTotp', 'POST', '/v1/totp/create', SESSION, 'done'],
+  ['sendEmailCodes', 'POST', '/v1/account/email/send_codes', SESSION, 'sent'],
   ['destroyTotp', 'POST', '/v1/totp/destroy', SESSION, 'done'],
   ['verifySessionCode', 'POST', '/v1/session/verify/totp', SIGN_IN, 'no-totp'],
   ['verifyResetCode', 'POST', '/v1/totp/verify', RESET, 'no-totp'],

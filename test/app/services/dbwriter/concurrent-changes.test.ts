@@ -115,8 +115,7 @@ test('a reset link is rejected if the confirmed account has a newer password or 
 test('a session of the previous password does not stand in for the second factor', async () => {
   await user.setSecurity({ secondFactor: newSecondFactor('00', CREATED_AT) });
   const account = { ...user.account, generation: CREATED_AT - 1 };
-  const findSession = async () => ({ account, token: sessionOf(1, account) });
-  expect(await findSecurityRejection(fixture.context, await user.read(), findSession)).toEqual({
+  expect(findSecurityRejection(fixture.context, await user.read(), sessionOf(1, account))).toEqual({
     outcome: 'code-required',
   });
 });

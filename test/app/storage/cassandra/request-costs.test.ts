@@ -260,6 +260,10 @@ describe('request costs on Cassandra', () => {
     await client
       .resetAccount({ accountResetToken, email, newPassword: '', recoveryKey: 'wrong' })
       .catch(() => undefined);
+    // Cassandra refuses both.
+    const newEmail = 'moved@example.org';
+    await client.sendEmailCodes(sessionToken, newEmail).catch(() => undefined);
+    await client.changeEmail({ ...credentials, sessionToken, newEmail, codes: ['A'] }).catch(() => undefined);
     await client.destroyRecoveryKey(sessionToken);
     await client.destroyTotp(sessionToken);
   }

@@ -11,6 +11,7 @@ import { describeAccountLimits } from '../account-limits-conformance.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
 import { describeStoreConformance } from '../conformance.ts';
 import { describeDeviceCommands } from '../device-command-conformance.ts';
+import { describeEmailChange } from '../email-change-conformance.ts';
 import { describeMailOperations } from '../mail-conformance.ts';
 import { expectMatchesModel } from '../model-walk.ts';
 import { describeOperatorCommands } from '../operator-conformance.ts';
@@ -47,6 +48,7 @@ describeDeviceCommands('MySQL', openFixture);
 describeSignOut('MySQL', open);
 describeRevocation('MySQL', open);
 describeResetOtp('MySQL', open);
+describeEmailChange('MySQL', open);
 describeAccountLimits('MySQL', open);
 
 test('a user with a second factor resets the password with the recovery key, and signs in with a code', async () => {

@@ -1,0 +1,74 @@
+/** The rules of a requested change of an account's email address, and of the codes that confirm it. */
+
+import { hash } from 'node:crypto';
+import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
+import { normalizeBase32, toBase32 } from './base32.ts';
+import { normalizeEmail } from './email-address.ts';
+import type { Hex } from './hex.ts';
+import type { RandomBytes } from './sealing.ts';
+
+/** 80 bits, which are 16 characters. */
+const CODE_BYTES = 10;
+const TRIES = 5;
+/** The operator has to reach the user by other means than email. */
+const LIFETIME_MS = { user: HOUR_MS, operator: DAY_MS } as const;
+
+export type EmailChangeIssuer = keyof typeof LIFETIME_MS;
+
+export interface PendingEmail {
+  readonly email: string;
+  /** SHA-256 of each code. The user must enter all of them. */
+  readonly codeHashes: readonly Hex[];
+  /** The account's generation at the request. A new password, a reset, a lock or a completed change raises it. */
+  readonly generation: number;
+  readonly expiresAt: number;
+  readonly triesLeft: number;
+}
+
+/** The latest request of each issuer. They are separate, so that asking for emails does not void the operator's code. */
+export type PendingEmails = { readonly [Issuer in EmailChangeIssuer]?: PendingEmail };
+
+/** Returns a code in groups of four characters. */
+export function newEmailCode(random: RandomBytes): string {
+  return toBase32(random(CODE_BYTES)).replace(/.{4}(?!$)/g, '$&-');
+}
+
+interface EmailCodes {
+  readonly email: string;
+  readonly codes: readonly string[];
+  /** The account's present generation. */
+  readonly generation: number;
+  readonly now: number;
+}
+
+export function newPendingEmail(
+  issuer: EmailChangeIssuer,
+  { email, codes, generation, now }: EmailCodes,
+): PendingEmail {
+  return { email, codeHashes: codes.map(hashCode), generation, expiresAt: now + LIFETIME_MS[issuer], triesLeft: TRIES };
+}
+
+/** Returns the request that the codes confirm. They may come in any order. */
+export function findConfirmed(pendingEmails: PendingEmails, attempt: EmailCodes): PendingEmail | undefined {
+  const entered = attempt.codes.map(hashCode);
+  return Object.values(pendingEmails).find(
+    (pending) => isOpenTo(pending, attempt) && pending.codeHashes.every((codeHash) => entered.includes(codeHash)),
+  );
+}
+
+/** Counts a wrong attempt against the requests that it could have confirmed. @returns undefined if there is none */
+export function countWrongAttempt(pendingEmails: PendingEmails, attempt: EmailCodes): PendingEmails | undefined {
+  const counted = Object.entries(pendingEmails)
+    .filter(([, pending]) => isOpenTo(pending, attempt))
+    .map(([issuer, pending]) => [issuer, { ...pending, triesLeft: pending.triesLeft - 1 }]);
+  return counted.length === 0 ? undefined : { ...pendingEmails, ...Object.fromEntries(counted) };
+}
+
+function isOpenTo(pending: PendingEmail, { email, generation, now }: EmailCodes): boolean {
+  const isLive = pending.generation === generation && now < pending.expiresAt && pending.triesLeft > 0;
+  return isLive && normalizeEmail(pending.email) === normalizeEmail(email);
+}
+
+function hashCode(code: string): Hex {
+  return hash('sha256', normalizeBase32(code));
+}

@@ -1,0 +1,124 @@
+/**
+ * Changes an account's email address. The address salts the password, so the client starts a password change, fetches
+ * kB, and wraps it again with the new address. The generation rises, which revokes reset links and started password
+ * changes that would store the old salt. Sessions move to the new generation, so devices stay signed in.
+ */
+
+import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { countWrongAttempt, findConfirmed } from '../../../domain/accounts/email-change.ts';
+import { needsCode, openSecurity, type Security, sealSecurity } from '../../../domain/accounts/security.ts';
+import type { Mail } from '../../../mail/mail.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import type { SealedAccountRecord } from '../../../storage/records.ts';
+import { parentTokenId } from '../../../storage/token-codec.ts';
+import { auditSecurityChange } from '../command-audit.ts';
+import { signOutEvent } from './account-events.ts';
+import type { CommandContext } from './context.ts';
+import { findAddressHolder } from './email-codes.ts';
+import { notifyOfWrite, tryQueueAsAddressed } from './emails.ts';
+import { nextPassword, wrapAgain } from './password-set.ts';
+import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
+import { isRecentSignIn, securityEvent } from './security-record.ts';
+
+/** Attempts when the security record changes concurrently, as in a burst of wrong codes. */
+const ATTEMPTS_MAX = 12;
+
+type Input = CommandInput<'changeEmail'>;
+type Outcome = CommandOutcome<'changeEmail'>;
+
+export async function changeEmail(context: CommandContext, input: Input): Promise<Outcome> {
+  if (!(await context.store.canChangeEmail())) return { outcome: 'not-supported' };
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const outcome = await tryChangeEmail(context, input);
+    if (outcome !== 'conflict') return outcome;
+  }
+  throw new StoreUnavailable(`the account was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+}
+
+/** Each write is conditional on the record that was checked, so concurrent requests cannot guess uncounted. */
+async function tryChangeEmail(context: CommandContext, input: Input): Promise<Outcome | 'conflict'> {
+  const { store, keyring, now } = context;
+  const { proof, request, email, codes } = input;
+  const auth = await authenticateOneTimeToken(context, 'changeEmail', { kind: 'passwordChangeToken', proof, request });
+  const account = auth && (await store.confirmedAccount(auth.account, request));
+  if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
+  const session = (await findSessionById(context, input))?.token;
+  if (session?.uid !== account.uid) return { outcome: 'invalid-token' };
+  const security = openSecurity(account, keyring);
+  if (security.suspendedAt !== undefined) return { outcome: 'suspended' };
+  if (!isRecentSignIn(session, now())) return { outcome: 'stale-sign-in' };
+  if (needsCode(security, session.storedId, parentTokenId(session))) return { outcome: 'code-required' };
+
+  const { uid, generation, sealedSecurity: seen } = account;
+  const { pendingEmails = {} } = security;
+  if (seen === undefined) return { outcome: 'wrong-code' };
+  const attempt = { email, codes, generation, now: now() };
+  const confirmed = findConfirmed(pendingEmails, attempt);
+  if (confirmed !== undefined)
+    return storeChange(context, input, { account, seen, security, mailbox: confirmed.email });
+
+  const counted = countWrongAttempt(pendingEmails, attempt);
+  if (counted === undefined) return { outcome: 'wrong-code' };
+  const updated = { ...security, pendingEmails: counted };
+  const sealedSecurity = sealSecurity(account, updated, context);
+  const events = [securityEvent({ uid, at: now() }, updated, sealedSecurity)];
+  const outcome = await store.setSecurity(account, { seen, sealedSecurity, events });
+  return outcome === 'set' ? { outcome: 'wrong-code' } : outcome;
+}
+
+interface ConfirmedChange {
+  readonly account: SealedAccountRecord;
+  /** The encrypted form of `security`. */
+  readonly seen: string;
+  readonly security: Security;
+  /** The new address as it was confirmed. The one that salts the password may differ in case. */
+  readonly mailbox: string;
+}
+
+async function storeChange(
+  context: CommandContext,
+  input: Input,
+  change: ConfirmedChange,
+): Promise<Outcome | 'conflict'> {
+  const { account, seen, security, mailbox } = change;
+  const { uid, keysChangedAt } = account;
+  const holder = await findAddressHolder(context, { account, email: mailbox, request: input.request });
+  if (holder === 'taken') return { outcome: 'email-taken' };
+
+  const wrapWrapKb = wrapAgain(input.wrapKb, input.password);
+  const { fields } = nextPassword(context, account, { password: input.password, wrapWrapKb, keysChangedAt });
+  const { generation } = fields;
+  const updated = { ...security, mailbox, minGeneration: generation, pendingEmails: undefined };
+  const sealedSecurity = sealSecurity(account, updated, context);
+  const at = context.now();
+  auditSecurityChange();
+  const write = context.store.changeEmail(account, {
+    seenGeneration: account.generation,
+    password: { ...fields, spelling: input.email, spellingGeneration: generation },
+    security: { seen, sealedSecurity },
+    // Reusing the holder's key, which may be a legacy key, makes this write contend with a sign-up that replaces it.
+    address: { email: mailbox, normalizedEmail: holder?.normalizedEmail ?? normalizeEmail(mailbox) },
+    replacesUid: holder?.uid === uid ? undefined : holder?.uid,
+    // Not a password change, whose replay after a restore would force a reset.
+    events: [securityEvent({ uid, at }, updated, sealedSecurity), signOutEvent({ uid, generation }, at)],
+  });
+  const outcome = await notifyOfWrite(write, {
+    sendOn: 'set',
+    notify: async (flags) => {
+      for (const mail of noticesOf(change, input))
+        await tryQueueAsAddressed(context, { ...mail, ...flags }, { account });
+    },
+  });
+  if (outcome === 'conflict') return outcome;
+  return { outcome: outcome === 'set' ? 'changed' : outcome };
+}
+
+/** The old mailbox may be a stranger's by now, so its notice does not have the new address. */
+function noticesOf({ account, security, mailbox }: ConfirmedChange, { request }: Input): readonly Mail[] {
+  const context = { acceptLanguage: request.acceptLanguage ?? account.locale ?? undefined };
+  const oldMailbox = security.mailbox ?? account.email;
+  const toNew = { kind: 'email-changed', to: mailbox, context } as const;
+  if (normalizeEmail(oldMailbox) === normalizeEmail(mailbox)) return [toNew];
+  return [{ kind: 'email-removed', to: oldMailbox, detail: account.uid, context }, toNew];
+}
