@@ -35,6 +35,7 @@ export function webheadPlan(
     WEBHEAD_TOKENS_URL: tokensUrl(environment),
     ...clientSettings('WEBHEAD_OAUTH_CLIENTS', environment),
     ...exemptSettings('WEBHEAD_RATE_LIMIT_EXEMPT', environment),
+    ...(environment.signUp === 'closed' && environment.signUpAllow === undefined && { WEBHEAD_SIGN_UP_FORM: false }),
     WEBHEAD_PAGES_FOLDER: '/opt/picl-idp/release/pages',
     ...storeSettings('webhead', { environment, region, mysql }),
     WEBHEAD_DBWRITER_URL: `https://${internalName(environment, 'dbwriter')}`,
@@ -51,6 +52,8 @@ export function webheadPlan(
     role: 'webhead',
     subnets: 'webhead',
     settings: withExemptGenerators(settings, 'WEBHEAD_RATE_LIMIT_EXEMPT', generatorAddresses),
+    // An older release offers the form, and its dbwriters refuse the sign-up.
+    onlyWhereKnown: ['WEBHEAD_SIGN_UP_FORM'],
     statements: [
       readsSecrets(environment, region, [
         'webhead-dbwriter',

@@ -181,6 +181,7 @@ export function webheadSettings(context: RoleContext) {
     ...optional('WEBHEAD_OAUTH_CLIENTS', clients && JSON.stringify(clients)),
     ...optional('WEBHEAD_HAWK_SKEW_SECONDS', config.BOX_HAWK_SKEW_SECONDS),
     ...optional('WEBHEAD_MAIL', config.BOX_MAIL),
+    ...(config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined && { WEBHEAD_SIGN_UP_FORM: false }),
     WEBHEAD_PAIRING: processes === 1,
     ...optional('WEBHEAD_PASSWORD_HISTORY_DAYS', config.BOX_PASSWORD_HISTORY_DAYS || undefined),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),

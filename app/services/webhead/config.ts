@@ -41,6 +41,9 @@ export const WEBHEAD_SETTINGS = z
     WEBHEAD_MAIL: flag
       .default(true)
       .describe('whether the dbwriters send email; if not, the pages refer users to the operator'),
+    WEBHEAD_SIGN_UP_FORM: flag
+      .default(true)
+      .describe('offer sign-up on the pages; the dbwriters decide who may sign up'),
     WEBHEAD_PAIRING: flag
       .default(false)
       .describe('offer pairing by QR code; its state is in memory, so all requests must reach one process'),

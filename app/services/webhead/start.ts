@@ -119,6 +119,8 @@ export async function startWebhead(
       registerPages(server, {
         pages,
         hasMail: config.WEBHEAD_MAIL,
+        hasSignUp: config.WEBHEAD_SIGN_UP_FORM,
+        canChangeEmail: config.WEBHEAD_STORE !== 'cassandra',
         hasPairing: config.WEBHEAD_PAIRING,
         passwordHistoryDays: config.WEBHEAD_PASSWORD_HISTORY_DAYS,
         publicUrl,

@@ -3,4 +3,4 @@
 import { STORES } from '../../support/stores.ts';
 import { describeInterruptedFlows } from './suite.ts';
 
-for (const { name, open } of STORES) describeInterruptedFlows(name, open);
+for (const { name, open } of STORES) describeInterruptedFlows(name, open, { isSql: name === 'SQLite' });

@@ -12,16 +12,19 @@ import { newSecondFactor, withNewBackupCodes } from '../../../app/domain/account
 import type { Mail } from '../../../app/mail/mail.ts';
 import { updateSecurity } from '../../../app/services/dbwriter/commands/security-record.ts';
 import {
+  createEmailChange,
   createPasswordChange,
   createReset,
   deleteAccount,
   isRejection,
   isUncertain,
   type ResetInput,
+  withPresentEmail,
 } from '../../../app/services/webhead/pages/browser/retries.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountsService } from '../../support/accounts-service.ts';
 import { totpCode } from '../../support/authenticator.ts';
+import { requestChange } from '../../support/email-codes.ts';
 import { errnoOf, plainUser } from '../../support/secured-user.ts';
 import { storedIdOf } from '../../support/signed-in-clients.ts';
 import { CONTEXT } from '../../support/store-fixture.ts';
@@ -298,5 +301,24 @@ export const FLOWS: Readonly<Record<string, Flow>> = {
       emails: ['account-deleted'],
       check: async () => expect(await errnoOf(login())).toBe(102),
     };
+  },
+};
+
+/** Cassandra does not support these. */
+export const SQL_FLOWS: Readonly<Record<string, Flow>> = {
+  'a change of address': async (deps) => {
+    const user = await plain(deps);
+    const { client, kB, owner } = user;
+    const newEmail = newAddress();
+    const act = async () => {
+      const change = await retry(() => requestChange(deps.service, user, newEmail));
+      const changeEmail = createEmailChange(client);
+      await retry(async () => changeEmail(await withPresentEmail(client, change)));
+    };
+    const check = async () => {
+      expect((await client.emailStatus(owner)).email).toBe(newEmail);
+      expect(await signIn(deps, newEmail, 'first')).toBe(kB);
+    };
+    return { act, check, emails: ['email-removed', 'email-changed'] };
   },
 };

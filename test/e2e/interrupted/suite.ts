@@ -9,7 +9,7 @@ import { type AccountsService, startAccountsService } from '../../support/accoun
 import { clientOf } from '../../support/secured-user.ts';
 import { SEED } from '../../support/seed.ts';
 import { PUBLIC_URL, type StoreBacking } from '../../support/store-fixture.ts';
-import { FLOWS, type Flow } from './flows.ts';
+import { FLOWS, type Flow, SQL_FLOWS } from './flows.ts';
 
 /**
  * A write is `refused` with a definite error, `lost` before it is applied, or `applied` without confirmation. `outage`
@@ -21,7 +21,7 @@ type Fault = (typeof WRITE_FAULTS)[number] | 'dropped';
 type Plan = (faults: readonly Fault[], index: number) => Fault | undefined;
 
 /** The writes that requests await. */
-const WRITE = /^(create|set|mark|lock|unlock|delete|kill|take|spend|add)[A-Z]/;
+const WRITE = /^(change(?=Email)|create|set|mark|lock|unlock|delete|kill|take|spend|add)[A-Z]/;
 const SEEDED_RUNS = 4;
 const SEEDED_FAULTS_MAX = 3;
 
@@ -54,7 +54,7 @@ function createInjector() {
   };
 }
 
-export function describeInterruptedFlows(name: string, open: () => Promise<StoreBacking>): void {
+export function describeInterruptedFlows(name: string, open: () => Promise<StoreBacking>, { isSql = true } = {}): void {
   describe(`on ${name}, a user who follows the advice after any failure completes`, () => {
     const injector = createInjector();
     let service: AccountsService;
@@ -94,7 +94,7 @@ export function describeInterruptedFlows(name: string, open: () => Promise<Store
       return steps;
     };
 
-    test.each(Object.entries(FLOWS))('%s', async (title, flow) => {
+    test.each(Object.entries({ ...FLOWS, ...(isSql && SQL_FLOWS) }))('%s', async (title, flow) => {
       const steps = await run(flow, () => undefined);
       expect(steps).toContain(WRITE_FAULTS);
       for (const [target, faults] of steps.entries())

@@ -43,7 +43,7 @@ export function accessibilityCases(on: OpenedPages): void {
         await on.page.goto(`${on.accountsUrl}/pages/${path}?email=nobody@example.org`);
         expect(await findViolations(on)).toEqual([]);
         for (const field of await on.page.locator('[type=password]:visible').all()) await field.fill(PASSWORD);
-        await on.page.getByRole('button').click();
+        await on.page.locator('[type=submit]:visible').click();
         await on.page.locator('#status.refused').waitFor();
         expect(await findViolations(on)).toEqual([]);
       },

@@ -179,6 +179,25 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       await button('Close').click();
     });
 
+    test('shows a code with which a user changes their address', async () => {
+      const client = createAccountsClient({ url: box.accountsUrl });
+      const user = { email: 'ben@example.org', password: 'a long password' };
+      await button(`Manage ${user.email}`).click();
+      await dialogButton('Change email').click();
+      await page.getByLabel('New email address').fill('ben');
+      await page.keyboard.press('Enter');
+      await statusSays('is not an email address');
+      await expectAccessible();
+      // The address stays the same, because the next tests use this account.
+      await page.getByLabel('New email address').fill('ben@example.org');
+      await page.keyboard.press('Enter');
+      const codes = [(await page.locator('dialog .secret').textContent()) ?? ''];
+      await expectAccessible();
+      const { sessionToken } = await client.login(user);
+      await client.changeEmail({ ...user, sessionToken, newEmail: user.email, codes });
+      await button('Close').click();
+    });
+
     test('a reset link reports a recovery key that was created after the list was loaded, as the command does', async () => {
       const email = 'ben@example.org';
       const runCommand = async () =>

@@ -59,3 +59,13 @@ import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
     STEP_MS,
   );
 });
+
+(hasBrowser() ? describe : describe.skip)('a server for invited users only', () => {
+  const on = openPages(() => ['--sign-up', 'closed']);
+
+  test('does not offer to create an account, even if the link asks for that', async () => {
+    await on.page.goto(`${on.accountsUrl}/signup?action=signup`);
+    await on.shown().getByText('Ask the operator of this server for an invitation').waitFor();
+    expect(await on.page.getByRole('button', { name: 'Create an account' }).count()).toBe(0);
+  });
+});

@@ -64,6 +64,22 @@ const PRESS_MS_MAX = 5000;
     expect(await page.getByRole('textbox').inputValue()).toBe('me@example.org');
   });
 
+  test('shows a password on request, and hides it again when the form is submitted', async () => {
+    await page.goto(`${pages.accountsUrl}/?action=signup`);
+    const types = () =>
+      shown()
+        .getByLabel('New password')
+        .evaluateAll((inputs) => inputs.map((input) => input.getAttribute('type')));
+    await shown().getByRole('button', { name: 'Show password' }).click();
+    expect(await types()).toEqual(['text', 'text']);
+    await shown().getByRole('button', { name: 'Hide password' }).click();
+    expect(await types()).toEqual(['password', 'password']);
+    await shown().getByRole('button', { name: 'Show password' }).click();
+    await pages.signUp();
+    await page.getByRole('heading', { name: 'Confirm your email' }).waitFor();
+    expect(await page.locator('#sign-up [type=password]').count()).toBe(2);
+  });
+
   test(
     'signs up and activates the account from the emailed link',
     async () => {
@@ -173,8 +189,10 @@ const PRESS_MS_MAX = 5000;
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'Your account' }).waitFor();
       await page.reload();
+      await page.locator('#clients').waitFor();
+      expect(await page.locator('#clients strong').allTextContents()).toEqual(['My laptop', 'Chrome on Linux']);
       await page.getByRole('button', { name: 'Sign out: My laptop, node · Last active' }).click();
-      await status('That device or app is signed out');
+      await status('That device or app is signed out. A signed-out device can still sync for up to seven hours');
       await expect(client().sessionStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
       expect(await page.getByRole('listitem').allTextContents()).toEqual(['Chrome on LinuxThis device']);
       const other = await pages.context.newPage();

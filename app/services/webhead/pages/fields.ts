@@ -25,13 +25,23 @@ export function emailField(texts: PageTexts): string {
   return `<label>${texts.email}<input name="email" ${EMAIL_INPUT_ATTRIBUTES} required maxlength="255"></label>`;
 }
 
+/** A browser must not change a shown password, or send it to a spelling service. */
+const PASSWORD_ATTRIBUTES = 'autocapitalize="none" autocorrect="off" spellcheck="false" required';
+
+/** @param names the password fields of the same form that it shows */
+function showPasswordButton({ showPassword, hidePassword }: PageTexts, names: readonly string[]): string {
+  return `<div class="reveal"><button type="button" class="link" data-reveals="${names.join(' ')}" data-hide="${hidePassword}">${showPassword}</button></div>`;
+}
+
 export function passwordField(texts: PageTexts, name: 'password' | 'oldPassword' = 'password'): string {
-  return `<label>${texts[name]}<input name="${name}" type="password" autocomplete="current-password" required></label>`;
+  return `<label>${texts[name]}<input name="${name}" type="password" autocomplete="current-password" ${PASSWORD_ATTRIBUTES}></label>
+${showPasswordButton(texts, [name])}`;
 }
 
 export function newPasswordFields(texts: PageTexts): string {
-  return `<label>${texts.newPassword}<input name="newPassword" type="password" autocomplete="new-password" required minlength="8"></label>
+  return `<label>${texts.newPassword}<input name="newPassword" type="password" autocomplete="new-password" ${PASSWORD_ATTRIBUTES} minlength="8"></label>
 <p class="hint">${texts.passwordHint}</p>
-<label>${texts.newPasswordAgain}<input name="again" type="password" autocomplete="new-password" required minlength="8"></label>
+<label>${texts.newPasswordAgain}<input name="again" type="password" autocomplete="new-password" ${PASSWORD_ATTRIBUTES} minlength="8"></label>
+${showPasswordButton(texts, ['newPassword', 'again'])}
 `;
 }

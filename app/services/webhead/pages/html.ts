@@ -4,6 +4,7 @@
  */
 
 import { escapeHtml } from '../../../platform/text/escape-html.ts';
+import { type AccountPageOptions, accountMain, connectLink, pairingLink } from './account-html.ts';
 import { connectInstructions, withPairing } from './connect.ts';
 import {
   codeField,
@@ -12,12 +13,11 @@ import {
   HIDDEN_USERNAME_INPUT,
   newPasswordFields,
   passwordField,
-  secondaryButton,
 } from './fields.ts';
 import { NO_MAIL_TEXTS } from './no-mail-texts.ts';
 import { computerSections, phoneSections } from './pairing-html.ts';
 import { pairingTexts } from './pairing-texts.ts';
-import { passwordHistoryErasure, passwordHistoryLink, passwordHistorySections } from './password-history-html.ts';
+import { passwordHistorySections } from './password-history-html.ts';
 import { passwordHistoryTexts } from './password-history-texts.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
 
@@ -32,20 +32,10 @@ export type PageName =
   | 'pair-phone'
   | 'password-history';
 
-interface PageOptions {
+interface PageOptions extends AccountPageOptions {
   readonly page: PageName;
-  readonly language: PageLanguage;
-  readonly publicUrl: string;
   /** Pages may link onward to this domain and its subdomains. */
   readonly redirectDomain: string;
-  /** Whether the server sends email. */
-  readonly hasMail: boolean;
-  /** Whether phones can pair by QR code. */
-  readonly hasPairing: boolean;
-  /** 0 if the server keeps no password history. */
-  readonly passwordHistoryDays: number;
-  /** The base path of the pages. */
-  readonly base: string;
   /** Names of the built files. */
   readonly script: string;
   readonly style: string;
@@ -167,150 +157,4 @@ function singleButtonMain(form: 'verify' | 'unlock', title: string, texts: PageT
   return `<h1>${title}</h1>
 <p>${texts[`${form}Intro`]}</p>
 <form id="${form}"><button type="submit" autofocus>${texts[form]}</button></form>`;
-}
-
-/** All sections start hidden, and the script shows one at a time. */
-function accountMain(texts: PageTexts, options: PageOptions): string {
-  const { base, language, publicUrl, hasPairing } = options;
-  return `<section id="signing-in" hidden>
-<h1>${texts.signIn}</h1>
-<p>${texts.accountIntro}</p>
-<form id="sign-in">${emailField(texts)}
-${passwordField(texts)}
-<p class="aside"><a href="${base}/reset_password">${texts.forgotLink}</a></p>
-<button type="submit">${texts.signIn}</button></form>
-<p class="other">${texts.noAccount} <button type="button" id="to-sign-up" class="link">${texts.signUp}</button></p>
-</section>
-<section id="signing-up" hidden>
-<h1>${texts.signUp}</h1>
-<p>${texts.signUpIntro}</p>
-<form id="sign-up">${emailField(texts)}
-${newPasswordFields(texts)}<fieldset id="engines" hidden><legend>${texts.engines}</legend>
-${ENGINES.map((engine) => engineCheckbox(engine, texts)).join('\n')}
-</fieldset>
-<button type="submit">${texts.signUp}</button></form>
-<p class="other">${texts.hasAccount} <button type="button" id="to-sign-in" class="link">${texts.signIn}</button></p>
-</section>
-<section id="confirming" hidden>
-<h1 tabindex="-1">${texts.confirmTitle}</h1>
-<p>${texts.confirmIntro} <strong id="unconfirmed"></strong></p>
-<p>${texts.confirmWait}</p>
-<p id="unsent" role="alert" hidden>${texts.confirmUnsent}</p>
-<p class="buttons"><button type="button" id="resend" class="second">${texts.resendCode}</button>
-<button type="button" id="leave" class="second">${texts.otherAccount}</button></p>
-</section>
-${signInSteps(texts)}
-${securitySteps(texts)}
-<section id="signed-in" hidden>
-<h1 tabindex="-1">${texts.accountTitle}</h1>
-<p class="who"><img src="${base}/assets/avatar.svg" alt="" width="40" height="40" loading="lazy"> <strong id="who"></strong></p>
-<h2 id="clients-title">${texts.clients}</h2>
-<ul id="clients" aria-labelledby="clients-title"></ul>
-${connectLink(texts, base)}
-${hasPairing ? pairingLink(pairingTexts(language).link, publicUrl) : ''}
-<p class="buttons stacked"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
-${securitySettings(texts)}
-${passwordHistoryLink(options)}
-<h2>${texts.stored}</h2>
-<p id="stored"></p>
-<p id="kinds" class="hint" ${dataTypeLabels(texts)}></p>
-<details id="deletion" hidden><summary>${texts.deleteStored}</summary>
-<p>${texts.deleteStoredWarning}</p>
-${passwordHistoryErasure(options)}
-<p>${texts.deleteStoredAdvice}</p>
-<form id="delete-stored">${HIDDEN_USERNAME_INPUT}
-${passwordField(texts)}
-<button type="submit" class="danger">${texts.deleteStored}</button></form></details>
-<h2>${texts.manageAccount}</h2>
-<details><summary>${texts.changePassword}</summary>
-<form id="change">${HIDDEN_USERNAME_INPUT}
-${passwordField(texts, 'oldPassword')}
-${newPasswordFields(texts)}<button type="submit">${texts.changePassword}</button></form></details>
-<details><summary>${texts.destroy}</summary>
-<p>${texts.destroyWarning}</p>
-<form id="destroy">${HIDDEN_USERNAME_INPUT}
-${passwordField(texts)}
-<button type="submit" class="danger">${texts.destroy}</button></form></details>
-<p class="buttons stacked"><button type="button" id="sign-out" class="second">${texts.signOut}</button></p>
-</section>
-<section id="signed-out" hidden>
-<h1 tabindex="-1">${texts.accountTitle}</h1>
-</section>`;
-}
-
-/** The steps that may follow the password. */
-function signInSteps(texts: PageTexts): string {
-  return `<section id="second-step" hidden>
-<h1>${texts.totp}</h1>
-<form id="sign-in-code">${codeField(texts)}<button type="submit">${texts.signIn}</button></form>
-<p class="other"><button type="button" id="leave-code" class="link">${texts.otherAccount}</button></p>
-</section>
-<section id="consent" hidden>
-<h1 tabindex="-1">${texts.consentTitle}</h1>
-<p><strong id="consent-client"></strong> ${texts.consentIntro}</p>
-<ul id="consent-scopes"></ul>
-<p>${texts.consentDuration}</p>
-<p class="buttons"><button type="button" id="allow">${texts.allow}</button>${secondaryButton('deny', texts.deny)}</p>
-</section>`;
-}
-
-function securitySettings(texts: PageTexts): string {
-  return `<div id="security" hidden>
-<h2>${texts.totp}</h2>
-<div id="totp-off"><p>${texts.totpOff}</p><p class="buttons stacked">${secondaryButton('add-totp', texts.addTotp)}</p></div>
-<div id="totp-on"><p>${texts.totpOn} <strong id="codes-left"></strong></p>
-<p id="no-codes" class="warning">${texts.noCodes}</p>
-<p class="buttons stacked">${secondaryButton('new-codes', texts.newCodes)}${secondaryButton('remove-totp', texts.removeTotp)}</p></div>
-<h2>${texts.recoveryKey}</h2>
-<p id="key-off">${texts.keyOff}</p><p id="key-on">${texts.keyOn}</p>
-<p class="buttons stacked">${secondaryButton('new-key', texts.newKey)}${secondaryButton('remove-key', texts.removeKey)}</p>
-</div>`;
-}
-
-/** The steps of a change to the security settings. */
-function securitySteps(texts: PageTexts): string {
-  return `<section id="reauthenticating" hidden>
-<h1 id="change-title">${texts.accountTitle}</h1>
-<p>${texts.reauthenticate}</p>
-<form id="reauthenticate">${HIDDEN_USERNAME_INPUT}${passwordField(texts)}
-<div id="reauthenticate-code">${codeField(texts)}</div><button type="submit">${texts.continue}</button></form>
-<p class="other"><button type="button" id="cancel-change" class="link">${texts.cancel}</button></p>
-</section>
-<section id="totp-setup" hidden>
-<h1 tabindex="-1">${texts.totp}</h1>
-<p>${texts.scan}</p>
-<img id="qr-code" alt="${texts.qrCode}">
-<p id="totp-secret" class="secret" translate="no"></p>
-<form id="confirm-totp"><label>${texts.appCode}<input name="code" inputmode="numeric" autocomplete="one-time-code" required maxlength="32"></label>
-<button type="submit">${texts.continue}</button></form>
-<p class="other"><button type="button" id="cancel-setup" class="link">${texts.cancel}</button></p>
-</section>
-<section id="saving" hidden>
-<h1 tabindex="-1">${texts.saveTitle}</h1>
-<p id="save-codes">${texts.saveCodes}</p><p id="save-key">${texts.saveKey}</p>
-<p id="secret" class="secret" translate="no"></p>
-<p><a id="download">${texts.download}</a></p>
-<p class="buttons"><button type="button" id="saved">${texts.saved}</button></p>
-</section>`;
-}
-
-function connectLink(texts: PageTexts, base: string): string {
-  return `<p><a href="${base}/connect">${texts.connect}</a></p>`;
-}
-
-function pairingLink(label: string, publicUrl: string): string {
-  return `<p><a href="${escapeHtml(publicUrl)}/pair">${label}</a></p>`;
-}
-
-/** Firefox's Sync engine names. Credit cards are opt-in. */
-const ENGINES = ['bookmarks', 'history', 'passwords', 'tabs', 'addons', 'prefs', 'addresses', 'creditcards'] as const;
-
-/** Passes localized labels to the script as data attributes. Each engine's collection has the engine's name. */
-function dataTypeLabels(texts: PageTexts): string {
-  return ([...ENGINES, 'others'] as const).map((kind) => `data-${kind}="${texts[kind]}"`).join(' ');
-}
-
-function engineCheckbox(engine: (typeof ENGINES)[number], texts: PageTexts): string {
-  const checked = engine === 'creditcards' ? '' : ' checked';
-  return `<label><input type="checkbox" name="engine" value="${engine}"${checked}> ${texts[engine]}</label>`;
 }

@@ -81,6 +81,10 @@ interface PagesOptions {
   readonly redirectDomain: string;
   /** @default true */
   readonly hasMail?: boolean;
+  /** @default true */
+  readonly hasSignUp?: boolean;
+  /** @default true */
+  readonly canChangeEmail?: boolean;
   /** @default false */
   readonly hasPairing?: boolean;
   /** How long the password history keeps a version. @default 0, which serves no page for it */
@@ -88,10 +92,9 @@ interface PagesOptions {
 }
 
 /** Registers the pages at the paths that browsers expect, and their assets under `/pages`. */
-export function registerPages(
-  app: FastifyInstance,
-  { pages, publicUrl, redirectDomain, hasMail = true, hasPairing = false, passwordHistoryDays = 0 }: PagesOptions,
-): void {
+export function registerPages(app: FastifyInstance, options: PagesOptions): void {
+  const { pages, publicUrl, redirectDomain, hasPairing = false, passwordHistoryDays = 0 } = options;
+  const { hasMail = true, hasSignUp = true, canChangeEmail = true } = options;
   const prefix = pathPrefixOf(publicUrl);
   const base = `${prefix}/pages`;
   registerAssets(app, { base, pages });
@@ -99,7 +102,7 @@ export function registerPages(
     const language = pageLanguage(request.headers['accept-language']);
     const { script = 'script', style = 'style' } = OWN_ASSETS[page] ?? {};
     const files = { script: pages[script].name, style: pages[style].name, passwords: pages.passwords.name };
-    const features = { hasMail, hasPairing, passwordHistoryDays };
+    const features = { hasMail, hasSignUp, canChangeEmail, hasPairing, passwordHistoryDays };
     const html = pageHtml({ page, language, publicUrl, redirectDomain, base, ...features, ...files });
     return reply
       .type('text/html; charset=utf-8')

@@ -18,7 +18,7 @@ interface HistoryPageOptions {
 export function passwordHistoryLink({ language, base, passwordHistoryDays }: HistoryPageOptions): string {
   if (passwordHistoryDays === 0) return '';
   const history = passwordHistoryTexts(language);
-  return `<h2>${history.title}</h2>
+  return `<h3>${history.title}</h3>
 <p>${history.retention(passwordHistoryDays)}</p>
 <p><a href="${base}${PASSWORD_HISTORY_PAGE_PATH}">${history.open}</a></p>`;
 }

@@ -1,6 +1,7 @@
 /** Tests the pages' paths and security headers. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { pageHtml } from '../../../../app/services/webhead/pages/html.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 
 const BROWSER = { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' };
@@ -102,4 +103,16 @@ test('with pairing, the connect and account pages link to it, and only its two p
 test('without a password history, its page does not exist, and the account page does not mention it', async () => {
   expect((await accounts.app.inject({ url: '/pages/password_history', headers: BROWSER })).statusCode).toBe(404);
   expect((await accounts.app.inject({ url: '/pages/', headers: BROWSER })).body).not.toMatch(/password.history/i);
+});
+
+test.each([
+  [{ canChangeEmail: true, hasMail: true }, ['request-email', 'change-email']],
+  [{ canChangeEmail: true, hasMail: false }, ['change-email']],
+  [{ canChangeEmail: false, hasMail: true }, []],
+])('with %j, the forms that change the address are %j', (features, forms) => {
+  const site = { publicUrl: 'https://a.example', redirectDomain: 'a.example', base: '/pages' };
+  const files = { script: 'a.js', style: 'a.css', passwords: 'a.txt' };
+  const others = { hasSignUp: true, hasPairing: false, passwordHistoryDays: 0 };
+  const html = pageHtml({ page: 'account', language: 'en', ...site, ...files, ...others, ...features });
+  expect([...html.matchAll(/<form id="(\w+-email)"/g)].map(([, id]) => id)).toEqual(forms);
 });

@@ -2,12 +2,14 @@
 
 import type { AccountsClient } from '../../../../client/client.ts';
 import { listClients } from './attached-clients.ts';
+import { runEmailChange } from './email-change.ts';
 import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
 import { element, field, newPassword, onPress, onSubmit, runAction, UserFacingError, withRetryAdvice } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
-import { createPasswordChange, deleteAccount, isRejection } from './retries.ts';
-import { clearSecrets, runSecuritySettings, showSecurity } from './security.ts';
+import { clearSecrets, runReauthentication } from './reauthentication.ts';
+import { createPasswordChange, deleteAccount, isRejection, withPresentEmail } from './retries.ts';
+import { runSecuritySettings, showSecurity } from './security.ts';
 import { runSignIn, type SignedInUser } from './sign-in.ts';
 import { forgetSession, storeSession } from './stored-session.ts';
 import { showSyncData } from './sync-data.ts';
@@ -63,18 +65,27 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     }
   };
 
+  const isCurrent = ({ sessionToken }: SignedInUser): boolean => currentUser?.sessionToken === sessionToken;
+
+  /** Firefox's copy of the address may be outdated, and so may this page's. */
+  const showPresentEmail = async (user: SignedInUser): Promise<void> => {
+    const presentUser = await withPresentEmail(client, user);
+    if (!isCurrent(user)) return;
+    currentUser = presentUser;
+    element('who').textContent = presentUser.email;
+    for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', presentUser.email);
+  };
+
   const showAccount = async (): Promise<void> => {
     await withSession(async (displayedUser) => {
-      const { email, sessionToken } = displayedUser;
-      const clients = await client.attachedClients(sessionToken);
+      const { sessionToken } = displayedUser;
+      const [clients] = await Promise.all([client.attachedClients(sessionToken), showPresentEmail(displayedUser)]);
       showSecurity(undefined);
-      element('who').textContent = email;
-      for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', email);
       listClients(clients, (attachedClient) =>
         withSession(async (user) => {
           await client.endAttachedClient(user.sessionToken, attachedClient);
           await showAccount();
-          return message('signedOutThere');
+          return `${message('signedOutThere')} ${message('syncsForHours')}`;
         }),
       );
       show('signed-in');
@@ -82,16 +93,19 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       void client
         .securityStatus(sessionToken)
         .catch(() => undefined)
-        .then((status) => currentUser === displayedUser && showSecurity(status));
+        .then((status) => isCurrent(displayedUser) && showSecurity(status));
       void client
         .syncData(sessionToken)
         .catch(() => undefined)
-        .then((syncData) => currentUser === displayedUser && showSyncData(syncData));
+        .then((syncData) => isCurrent(displayedUser) && showSyncData(syncData));
       return '';
     });
   };
 
-  runSecuritySettings(client, { withSession, showAccount });
+  const page = { withSession, showAccount };
+  const reauthentication = runReauthentication(client, page);
+  runSecuritySettings(client, page, reauthentication);
+  runEmailChange(client, page, reauthentication);
 
   /** The new session was in the response that got lost. */
   const finishLostChange = ({ isEarlier }: { readonly isEarlier: boolean }): string => {
@@ -110,7 +124,9 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       );
       if (session === undefined) return finishLostChange({ isEarlier: password !== passwords.newPassword });
       element<HTMLFormElement>('change').reset();
-      const updatedUser = { ...user, sessionToken: session.sessionToken };
+      const renewedUser = { ...user, sessionToken: session.sessionToken };
+      // Firefox stores the address that it is sent.
+      const updatedUser = await withPresentEmail(client, renewedUser).catch(() => renewedUser);
       currentUser = updatedUser;
       if (user.firefox === undefined) storeSession(updatedUser);
       // If a later step fails, still report that the password has changed. Otherwise the user would keep trying the old
@@ -128,8 +144,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
 
   onSubmit('delete-stored', (fields) =>
     withSession(async (user) => {
-      const credentials = { ...user, password: field(fields, 'password') };
-      const { isStoredHere } = await withUnlockEmail(client, user, () => client.deleteSyncData(credentials));
+      const credentials = { ...(await withPresentEmail(client, user)), password: field(fields, 'password') };
+      const { isStoredHere } = await withUnlockEmail(client, credentials, () => client.deleteSyncData(credentials));
       element<HTMLFormElement>('delete-stored').reset();
       showSyncData({ isStoredHere, collections: {} });
       return message(isStoredHere ? 'storedDeleted' : 'storedElsewhere');
@@ -148,7 +164,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     withSession(async (user) => {
       await client.endOtherClients(user.sessionToken);
       await showAccount();
-      return message('signedOutElsewhere');
+      return `${message('signedOutElsewhere')} ${message('syncsForHours')}`;
     }),
   );
 
@@ -165,14 +181,13 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     }),
   );
 
-  // Recheck the session when the user returns to this tab, because another tab or device may have revoked it.
+  // When the user returns to this tab, another tab or device may have revoked the session, or changed the address.
   document.addEventListener('visibilitychange', async () => {
     const user = currentUser;
     if (document.hidden || user === undefined) return;
-    const error = await client.sessionStatus(user.sessionToken).catch((reason: unknown) => reason);
+    const error = await showPresentEmail(user).catch((reason: unknown) => reason);
     // A password change on this page may have replaced the session meanwhile.
-    if (isSessionRevoked(error) && currentUser === user)
-      void runAction([], () => withSession(() => Promise.reject(error)));
+    if (isSessionRevoked(error) && isCurrent(user)) void runAction([], () => withSession(() => Promise.reject(error)));
   });
 
   void Promise.all([firefox, signIn.begun]).then(([detectedFirefox]) => {

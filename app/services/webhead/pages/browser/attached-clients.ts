@@ -20,25 +20,30 @@ export function listClients(
   clients: readonly AttachedClient[],
   signOut: (client: AttachedClient) => Promise<string>,
 ): void {
-  const currentClients = clients.filter(({ isCurrentSession }) => isCurrentSession);
-  const otherClients = clients.filter(({ isCurrentSession }) => !isCurrentSession);
-  element('sign-out-others').hidden = otherClients.length === 0;
+  element('sign-out-others').hidden = clients.every(({ isCurrentSession }) => isCurrentSession);
   element('clients').replaceChildren(
-    ...[...currentClients, ...otherClients].map((client) => {
-      const item = document.createElement('li');
-      const browser = browserLabel(client.userAgent);
-      const title = document.createElement('strong');
-      title.textContent = client.name ?? browser ?? message('aBrowser');
-      const hint = document.createElement('span');
-      hint.className = 'hint';
-      if (client.name !== null && browser !== undefined && browser !== client.name) hint.append(browser, SEPARATOR);
-      hint.append(...describeUse(client));
-      item.append(title, hint);
-      if (!client.isCurrentSession)
-        item.append(signOutButton(`${title.textContent}, ${hint.textContent}`, () => signOut(client)));
-      return item;
-    }),
+    ...[...clients]
+      .sort((one, other) => rank(one) - rank(other))
+      .map((client) => {
+        const item = document.createElement('li');
+        const browser = browserLabel(client.userAgent);
+        const title = document.createElement('strong');
+        title.textContent = client.name ?? browser ?? message('aBrowser');
+        const hint = document.createElement('span');
+        hint.className = 'hint';
+        if (client.name !== null && browser !== undefined && browser !== client.name) hint.append(browser, SEPARATOR);
+        hint.append(...describeUse(client));
+        item.append(title, hint);
+        if (!client.isCurrentSession)
+          item.append(signOutButton(`${title.textContent}, ${hint.textContent}`, () => signOut(client)));
+        return item;
+      }),
   );
+}
+
+/** Devices come before web sessions and apps. The user's own client leads its group. */
+function rank({ deviceId, isCurrentSession }: AttachedClient): number {
+  return (deviceId === null ? 2 : 0) + (isCurrentSession ? 0 : 1);
 }
 
 /** Returns a label such as "Firefox on Linux", or whichever part is known. */

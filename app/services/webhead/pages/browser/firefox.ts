@@ -149,3 +149,8 @@ async function sendCommand({ isMobile }: Firefox, command: string, data: object)
 export function notifySignedOut({ uid }: BrowserUser, { isDeleted }: { readonly isDeleted: boolean }): void {
   sendToBrowser(isDeleted ? 'fxaccounts:delete' : 'fxaccounts:logout', { uid });
 }
+
+/** Makes Firefox fetch the profile, from which it takes the address that it shows. */
+export function notifyProfileChanged({ uid }: BrowserUser): void {
+  sendToBrowser('profile:change', { uid });
+}

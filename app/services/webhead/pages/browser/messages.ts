@@ -41,6 +41,15 @@ const ENGLISH = {
   signedOut: 'You are signed out.',
   signedOutThere: 'That device or app is signed out.',
   signedOutElsewhere: 'All other devices and apps are signed out.',
+  syncsForHours: 'A signed-out device can still sync for up to seven hours. To stop it now, change your password.',
+  emailCodesSent: 'Check both inboxes. The codes work for an hour.',
+  emailChanged:
+    'Your email address is changed. Sign in with it from now on, and update the login that you have saved for this site.',
+  emailUnconfirmed: 'If you leave this page, check on your account page which address you have.',
+  addressTaken: 'Another account has this address.',
+  addressNotAllowed: 'This server does not accept this address. Ask its operator for a code.',
+  wrongEmailCodes:
+    'A code is missing, incorrect or no longer valid, or it is for another address. Only the newest codes work.',
   destroyed: 'Your account is deleted.',
   copied: 'The URL is copied.',
   copyRefused: 'The browser did not allow that. Select the URL, and copy it yourself.',
@@ -152,6 +161,15 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   signedOut: 'Você saiu.',
   signedOutThere: 'A sessão foi encerrada.',
   signedOutElsewhere: 'Todos os outros dispositivos e aplicativos foram desconectados.',
+  syncsForHours:
+    'Um dispositivo desconectado ainda pode sincronizar por até sete horas. Para impedir isso agora, altere sua senha.',
+  emailCodesSent: 'Veja as duas caixas de entrada. Os códigos valem por uma hora.',
+  emailChanged: 'Seu e-mail foi alterado. Entre com ele de agora em diante e atualize o login salvo para este site.',
+  emailUnconfirmed: 'Se sair desta página, veja na página da sua conta qual é o seu endereço.',
+  addressTaken: 'Outra conta tem este endereço.',
+  addressNotAllowed: 'Este servidor não aceita este endereço. Peça um código ao operador.',
+  wrongEmailCodes:
+    'Falta um código, ou um deles está errado, não vale mais ou é de outro endereço. Só os códigos mais recentes funcionam.',
   destroyed: 'Sua conta foi excluída.',
   copied: 'A URL foi copiada.',
   copyRefused: 'O navegador não permitiu. Selecione a URL e copie-a manualmente.',

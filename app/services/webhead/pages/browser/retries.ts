@@ -1,11 +1,12 @@
 /**
- * The requests that revoke their own credentials: a reset, a password change and a deletion. After a lost response, a
- * retry is rejected, so these functions then find out whether the earlier attempt succeeded. They use no DOM.
+ * The requests that revoke their own credentials: a reset, a change of password or address, and a deletion. After a lost
+ * response, a retry is rejected, so these functions then find out whether the earlier attempt succeeded. They use no DOM.
  */
 
-import type { AccountsClient, PasswordAction, Session, StartedReset } from '../../../../client/client.ts';
+import type { AccountsClient, EmailChange, PasswordAction, Session, StartedReset } from '../../../../client/client.ts';
 import { AccountsError, NetworkError } from '../../../../client/errors.ts';
 import { isTotpCode } from '../../../../domain/accounts/base32.ts';
+import { normalizeEmail } from '../../../../domain/accounts/email-address.ts';
 import type { ServiceErrorCode } from '../../../../domain/accounts/service-errors.ts';
 
 /** Each check of a wrong password counts toward the rate limit. */
@@ -18,6 +19,20 @@ export function isUncertain(error: unknown): boolean {
 
 export function isRejection(error: unknown, ...codes: readonly ServiceErrorCode[]): boolean {
   return error instanceof AccountsError && codes.some((code) => error.is(code));
+}
+
+/**
+ * Reads the user's address again. A password action selects its account by address, and since the page was loaded, the
+ * user may have changed theirs, and another account may have taken the old one.
+ * @throws AccountsError INVALID_TOKEN if the session was revoked
+ */
+export async function withPresentEmail<User extends Pick<PasswordAction, 'email' | 'sessionToken'>>(
+  client: AccountsClient,
+  user: User,
+): Promise<User> {
+  return user.sessionToken === undefined
+    ? user
+    : { ...user, email: (await client.emailStatus(user.sessionToken)).email };
 }
 
 export interface PasswordSet {
@@ -64,8 +79,31 @@ function trackAttempts(client: AccountsClient) {
 /** Returns a function that changes the password. Its result has no session if an earlier attempt made the change. */
 export function createPasswordChange(client: AccountsClient) {
   const settle = trackAttempts(client);
-  return (change: Parameters<AccountsClient['changePassword']>[0]) =>
-    settle(change.email, change.newPassword, client.changePassword(change));
+  /** After a lost response, the revoked session cannot read the address any more. */
+  let lastEmail: string | undefined;
+  return async (change: Parameters<AccountsClient['changePassword']>[0]) => {
+    const reading = withPresentEmail(client, change);
+    lastEmail = (await reading.catch(() => undefined))?.email ?? lastEmail;
+    return settle(lastEmail ?? change.email, change.newPassword, reading.then(client.changePassword));
+  };
+}
+
+/** Returns a function that changes the address from the present one, and also succeeds if an earlier attempt has. */
+export function createEmailChange(client: AccountsClient) {
+  let isEarlierUncertain = false;
+  return async (change: EmailChange): Promise<void> => {
+    const isNew = ({ email }: EmailChange) => normalizeEmail(email) === normalizeEmail(change.newEmail);
+    try {
+      if (!(isEarlierUncertain && isNew(change))) await client.changeEmail(change);
+    } catch (error) {
+      // If the address was the same before, reading it tells nothing.
+      if (isNew(change)) throw error;
+      isEarlierUncertain ||= isUncertain(error);
+      const present = isEarlierUncertain ? await withPresentEmail(client, change).catch(() => change) : change;
+      if (!isNew(present)) throw error;
+    }
+    isEarlierUncertain = false;
+  };
 }
 
 export interface ResetInput {
@@ -132,7 +170,7 @@ async function passCode(client: AccountsClient, token: string, code?: string): P
 /** Deletes the account, and also succeeds if it is already deleted. */
 export async function deleteAccount(client: AccountsClient, user: PasswordAction & { uid: string }): Promise<void> {
   try {
-    await client.destroyAccount(user);
+    await client.destroyAccount(await withPresentEmail(client, user));
   } catch (error) {
     const mayBeDeleted = isRejection(error, 'INVALID_TOKEN', 'UNKNOWN_ACCOUNT');
     if (!mayBeDeleted || (await client.accountStatus(user.uid)).exists) throw error;

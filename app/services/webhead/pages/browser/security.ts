@@ -1,9 +1,6 @@
-/**
- * The account page's settings for two-step authentication and the recovery key. Most changes sign in again with a
- * temporary session, because the server requires a recent password, and the page's own session may belong to Firefox.
- */
+/** The account page's settings for two-step authentication and the recovery key. */
 
-import type { AccountsClient, PasswordAction, SecurityStatus, Session } from '../../../../client/client.ts';
+import type { AccountsClient, SecurityStatus, Session } from '../../../../client/client.ts';
 import {
   element,
   field,
@@ -14,16 +11,10 @@ import {
   UserFacingError,
   withRetryAdvice,
 } from './form.ts';
-import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
+import type { AccountPage, Reauthentication, SensitiveChange } from './reauthentication.ts';
 import { isRejection, isUncertain } from './retries.ts';
-import type { SignedInUser } from './sign-in.ts';
 import { show } from './views.ts';
-
-interface AccountPage {
-  readonly withSession: (action: (user: SignedInUser) => Promise<string>) => Promise<string>;
-  readonly showAccount: () => Promise<void>;
-}
 
 /** @param status undefined if the request failed */
 export function showSecurity(status: SecurityStatus | undefined): void {
@@ -39,23 +30,15 @@ export function showSecurity(status: SecurityStatus | undefined): void {
   showFields('reauthenticate-code', hasTotp);
 }
 
-export function runSecuritySettings(client: AccountsClient, { withSession, showAccount }: AccountPage): void {
-  /** It outlives a failed change, because the user may have no code for another sign-in. */
-  let temporary: Session | undefined;
-  const endTemporarySession = async (): Promise<void> => {
-    if (temporary !== undefined) await client.destroySession(temporary.sessionToken).catch(() => undefined);
-    temporary = undefined;
-  };
-
-  const returnToAccount = async (statusText = ''): Promise<string> => {
-    await endTemporarySession();
-    await showAccount();
-    clearSecrets();
-    return statusText;
-  };
+export function runSecuritySettings(
+  client: AccountsClient,
+  { withSession }: AccountPage,
+  reauthentication: Reauthentication,
+): void {
+  const { returnToAccount } = reauthentication;
 
   const offerToSave = async (kind: 'backup-codes' | 'recovery-key', lines: readonly string[]): Promise<string> => {
-    await endTemporarySession();
+    await reauthentication.end();
     const text = lines.map(inGroups).join('\n');
     element('secret').textContent = text;
     element('save-codes').hidden = kind !== 'backup-codes';
@@ -86,10 +69,9 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
     },
     'remove-key': ({ sessionToken }) =>
       client.destroyRecoveryKey(sessionToken).then(() => returnToAccount(message('keyRemoved'))),
-  } satisfies Record<string, (session: Session, credentials: PasswordAction) => Promise<string>>;
+  } satisfies Record<string, SensitiveChange>;
 
-  let chosen: keyof typeof changes;
-  for (const id of Object.keys(changes) as (typeof chosen)[])
+  for (const id of Object.keys(changes) as (keyof typeof changes)[])
     onPress(id, () =>
       withSession(async (user) => {
         try {
@@ -98,45 +80,9 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
         } catch (error) {
           if (!isRejection(error, 'STALE_SIGN_IN', 'SECOND_FACTOR_REQUIRED')) throw error;
         }
-        await endTemporarySession();
-        chosen = id;
-        element('change-title').textContent = element(id).textContent;
-        show('reauthenticating');
-        return '';
+        return reauthentication.ask(element(id).textContent ?? '', changes[id]);
       }),
     );
-
-  const passSecondFactor = async ({ sessionToken }: Session, code: string): Promise<void> => {
-    // Another device may have turned it on since the page was loaded.
-    showFields('reauthenticate-code', true);
-    if (code === '') throw new UserFacingError(message('enterCode'));
-    await requireCorrectCode(client.verifySessionCode(sessionToken, code)).catch((error: unknown) => {
-      // An earlier attempt may have turned it off.
-      if (!isRejection(error, 'TOTP_NOT_FOUND')) throw error;
-    });
-  };
-
-  onSubmit('reauthenticate', (fields) =>
-    withSession(async ({ email }) => {
-      const credentials = { email, password: field(fields, 'password') };
-      const isNewSession = temporary === undefined;
-      temporary ??= await withUnlockEmail(client, credentials, () => client.login(credentials));
-      const session = temporary;
-      try {
-        if (session.verificationMethod === 'totp-2fa')
-          await passSecondFactor(session, field(fields, 'code')).catch(async (error: unknown) => {
-            // By the time the user finds another code, this session could use it up and be too old for the change.
-            if (isNewSession && !isUncertain(error)) await endTemporarySession();
-            throw error;
-          });
-        return await changes[chosen](session, credentials);
-      } catch (error) {
-        if (!isRejection(error, 'INVALID_TOKEN', 'STALE_SIGN_IN', 'SECOND_FACTOR_REQUIRED')) throw error;
-        await endTemporarySession();
-        throw new UserFacingError(message('failed'));
-      }
-    }),
-  );
 
   /** @returns the status message, once two-step authentication is on */
   const completeSetup = async (sessionToken: string, code: string): Promise<string> => {
@@ -153,7 +99,7 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
 
   onSubmit('confirm-totp', (fields) =>
     withSession(async () => {
-      const sessionToken = temporary?.sessionToken ?? '';
+      const sessionToken = reauthentication.sessionToken() ?? '';
       const statusText = await completeSetup(sessionToken, field(fields, 'code'));
       const codes = await client.replaceBackupCodes(sessionToken).catch((error: unknown) => {
         // The account may now have codes that the user has not seen.
@@ -166,15 +112,7 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
     }),
   );
 
-  for (const id of ['cancel-change', 'cancel-setup', 'saved']) onPress(id, returnToAccount);
-}
-
-/** Removes passwords, codes and keys from the hidden sections. */
-export function clearSecrets(): void {
-  for (const form of document.forms) form.reset();
-  for (const id of ['secret', 'totp-secret']) element(id).textContent = '';
-  element('qr-code').removeAttribute('src');
-  URL.revokeObjectURL(element<HTMLAnchorElement>('download').href);
+  for (const id of ['cancel-setup', 'saved']) onPress(id, returnToAccount);
 }
 
 function inGroups(text: string): string {

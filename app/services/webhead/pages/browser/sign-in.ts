@@ -57,12 +57,13 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   const isForAccount = !isForFirefox && oauthRequest === undefined;
   let pendingVerification: { readonly opened: NewSession; readonly engines: EngineChoice | undefined } | undefined;
   let hasStartedSignIn = false;
+  const hasSignUp = document.getElementById('to-sign-up') !== null;
 
   if (isForFirefox) reloadOnceOnAndroid(query);
 
   const showInitialForm = () => {
     pendingVerification = undefined;
-    show(query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
+    show(hasSignUp && query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
   };
   const steps = createSignInSteps(client, showInitialForm);
 
@@ -224,10 +225,11 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     show('signing-in');
     return '';
   });
-  onPress('to-sign-up', async () => {
-    show('signing-up');
-    return '';
-  });
+  if (hasSignUp)
+    onPress('to-sign-up', async () => {
+      show('signing-up');
+      return '';
+    });
 
   fillEmail(query.get('email'));
   void firefox.then((detectedFirefox) => {

@@ -1,6 +1,7 @@
 /** What the entry point of each script does first. */
 
 import { type AccountsClient, createAccountsClient } from '../../../../client/client.ts';
+import { runShowPassword } from './show-password.ts';
 
 /** A user is waiting, so fail fast instead of retrying for long. */
 const RETRY_AFTER_MS_MAX = 5000;
@@ -14,6 +15,10 @@ export const PUBLIC_URL = document.body.dataset['url'] ?? '';
  */
 export function startPage(run: (client: AccountsClient) => void): void {
   const { origin } = new URL(PUBLIC_URL);
-  if (location.origin === origin) run(createAccountsClient({ url: PUBLIC_URL, retryAfterMsMax: RETRY_AFTER_MS_MAX }));
-  else location.replace(origin + location.pathname + location.search + location.hash);
+  if (location.origin !== origin) {
+    location.replace(origin + location.pathname + location.search + location.hash);
+    return;
+  }
+  runShowPassword();
+  run(createAccountsClient({ url: PUBLIC_URL, retryAfterMsMax: RETRY_AFTER_MS_MAX }));
 }

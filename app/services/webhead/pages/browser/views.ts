@@ -8,6 +8,7 @@ const FORM_VIEWS = [
   'signing-up',
   'second-step',
   'reauthenticating',
+  'changing-email',
   'pair-second-step',
   'pair-approve',
   'history-sign-in',

@@ -1,0 +1,50 @@
+/** Renders the two forms that change the email address: one requests the codes, and the other takes them. */
+
+import { emailChangeTexts } from './email-change-texts.ts';
+import { codeField, EMAIL_INPUT_ATTRIBUTES, passwordField, secondaryButton } from './fields.ts';
+import type { PageLanguage, PageTexts } from './texts.ts';
+
+export interface EmailChangeOptions {
+  readonly language: PageLanguage;
+  readonly hasMail: boolean;
+  /** False on Cassandra. */
+  readonly canChangeEmail: boolean;
+}
+
+const CODE_ATTRIBUTES = 'autocomplete="off" autocapitalize="characters" spellcheck="false" maxlength="64"';
+
+/** The entry in the account's profile. */
+export function emailChangeEntry({ language, hasMail, canChangeEmail }: EmailChangeOptions): string {
+  if (!canChangeEmail) return '';
+  const { title, intro, withMail, withoutMail, sendCodes, hasCode } = emailChangeTexts(language);
+  const form = `<form id="request-email">${newEmailField(language)}<button type="submit">${sendCodes}</button></form>`;
+  return `<details><summary>${title}</summary>
+<p>${intro} ${hasMail ? withMail : withoutMail}</p>
+${hasMail ? form : ''}
+<p class="buttons stacked">${secondaryButton('has-email-code', hasCode)}</p></details>`;
+}
+
+export function emailChangeSection(
+  texts: PageTexts,
+  { language, hasMail, canChangeEmail }: EmailChangeOptions,
+): string {
+  if (!canChangeEmail) return '';
+  const { title, newCode, operatorCode, currentCode, currentCodeHint } = emailChangeTexts(language);
+  const currentCodeField = `<label>${currentCode}<input name="currentCode" ${CODE_ATTRIBUTES}></label>
+<p class="hint">${currentCodeHint}</p>`;
+  return `<section id="changing-email" hidden>
+<h1>${title}</h1>
+<form id="change-email">${newEmailField(language)}
+<label>${hasMail ? newCode : operatorCode}<input name="newCode" ${CODE_ATTRIBUTES} required></label>
+${hasMail ? currentCodeField : ''}
+${passwordField(texts)}
+<div id="change-email-totp"><h2>${texts.totp}</h2>${codeField(texts)}</div>
+<button type="submit">${title}</button></form>
+<p class="other"><button type="button" id="cancel-email" class="link">${texts.cancel}</button></p>
+</section>`;
+}
+
+function newEmailField(language: PageLanguage): string {
+  const { newEmail } = emailChangeTexts(language);
+  return `<label>${newEmail}<input name="email" ${EMAIL_INPUT_ATTRIBUTES} required maxlength="255"></label>`;
+}
