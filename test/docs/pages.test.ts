@@ -37,18 +37,31 @@ test.each(PAGES)('%s: every referenced path and npm script exists', (page) => {
   expect(named.filter((script) => !scripts.includes(script))).toEqual([]);
 });
 
-test('every page that a source file names exists', () => {
-  const sources = globSync(['{app,bin,cli,lib,tools}/**/*.ts', '*.yaml', 'Dockerfile']);
-  const named = sources.flatMap((source) => readFileSync(source, 'utf8').match(/(?<!\/)docs\/[a-z0-9/-]+\.md/g) ?? []);
-  expect(named).toContain('docs/runbook.md');
+/** A page, with a quoted heading before it or an anchor after it. Long messages are not wrapped. */
+const REFERENCE = /(?:"([^"$\n]+)" in )?(?<!\/)(docs\/[a-z0-9/-]+\.md)(?:#([a-z0-9-]+))?/g;
+
+test('every page and heading that a source file names exists', () => {
+  const sources = globSync([
+    '{app,bin,cli,lib,regions,tools}/**/*.{ts,txt,service}',
+    '.github/**/*.yml',
+    '*.yaml',
+    'Dockerfile',
+  ]);
+  const links = sources
+    .flatMap((source) => [...readFileSync(source, 'utf8').matchAll(REFERENCE)])
+    .map(([, heading, page = '', anchor]) => ({ page, anchor: heading === undefined ? anchor : anchorOf(heading) }));
+  expect(links).toContainEqual({ page: 'docs/runbook.md', anchor: 'fail-back' });
   // One message is about the docs of an older commit.
-  expect(named.filter((page) => !exists(page) && page !== 'docs/ring-operation.md')).toEqual([]);
+  expect(links.filter((link) => link.page !== 'docs/ring-operation.md' && !isInManual(link))).toEqual([]);
 });
 
-test.each(['data-folder', 'moving', 'mysql', 'self-hosting', 'storage-mysql'])(
-  'docs/self-hosting/%s.md exists, because versions 0.4.0 to 0.6.0 name it',
-  (name) => expect(PAGES).toContain(`docs/self-hosting/${name}.md`),
-);
+test('every page and heading that a message or an alarm of version 0.4.0 or later names still exists', () => {
+  const released: Record<string, string[]> = JSON.parse(readFileSync('test/docs/released-links.json', 'utf8'));
+  const links = Object.entries(released).flatMap(([page, anchors]) =>
+    [undefined, ...anchors].map((anchor) => ({ page, anchor })),
+  );
+  expect(links.filter((link) => !isInManual(link))).toEqual([]);
+});
 
 test('commands.md lists every npm script', () => {
   const text = textOf('docs/reference/commands.md');
@@ -56,6 +69,10 @@ test('commands.md lists every npm script', () => {
   const commands = scripts.filter((script) => !runByNpm.includes(script));
   expect(commands.filter((script) => !new RegExp(`npm (run )?${script}\\b`).test(text))).toEqual([]);
 });
+
+function isInManual({ page, anchor }: { page: string; anchor: string | undefined }): boolean {
+  return exists(page) && (anchor === undefined || anchorsOf(page).includes(anchor));
+}
 
 function textOf(page: string): string {
   return texts.get(page) ?? '';
