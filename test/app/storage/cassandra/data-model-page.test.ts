@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { MIGRATIONS } from '../../../../app/storage/cassandra/migrations/list.ts';
-import { REQUEST_COSTS } from '../../../../tools/docs/request-costs.ts';
+import { REQUEST_COSTS } from './request-costs.ts';
 
 const page = readFileSync('docs/design/data-model.md', 'utf8');
 

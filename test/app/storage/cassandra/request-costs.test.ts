@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { REQUEST_COSTS } from '../../../../tools/docs/request-costs.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { enroll, totpCode } from '../../../support/authenticator.ts';
 import {
@@ -16,6 +15,7 @@ import {
   recordingClient,
 } from '../../../support/recording-client.ts';
 import { PUBLIC_URL, proofOf } from '../../../support/store-fixture.ts';
+import { REQUEST_COSTS } from './request-costs.ts';
 import { backingOver, memoryCluster } from './test-store.ts';
 
 const PASSWORD = 'pässwörd';

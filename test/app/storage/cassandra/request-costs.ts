@@ -1,5 +1,11 @@
-/** The Cassandra statements per API request. A test compares this table with the service, and the docs show it. */
+/**
+ * The Cassandra statements per API request. `request-costs.test.ts` compares this table with the service.
+ *
+ * Each statement accesses one partition, and each conditional write (LWT) takes several round trips. A rejection adds
+ * one cross-region read for each row that it is based on. docs/design/data-model.md explains the tables.
+ */
 
+/** The "decisions" are local and global LWTs, and a confirmed read is a cross-region read. */
 const cost = (
   reads: number,
   writes: number,
