@@ -25,24 +25,33 @@ interface SettingRow {
 }
 
 /**
- * Renders a section for each program, after one for the settings that several programs define alike.
+ * Renders a section for each program, and then one for the settings that several programs define alike.
  * @param schemas by program. The names of its settings start with the program's name, as in `LOG_ROUTER_`.
- * @throws if a setting has no description.
+ * @param configFiles by program. Such a program gets a link to its file instead of a section.
+ * @throws if a setting of any program has no description.
  */
 export function settingsSections(
   schemas: Readonly<Record<string, z.ZodObject>>,
   options: Readonly<Record<string, Option>> = {},
+  configFiles: Readonly<Record<string, string>> = {},
 ): string {
   const rows = Object.entries(schemas).flatMap(([program, schema]) => settingRows(program, schema, options));
   const groups = [...Map.groupBy(rows, ({ key }) => key).values()];
   const shared = groups.filter((group) => group.length > 1);
-  const programSections = Object.keys(schemas).map((program) => {
+  const listedPrograms = Object.keys(schemas).filter((program) => !(program in configFiles));
+  const sections = listedPrograms.map((program) => {
     const ofProgram = groups.filter((group) => group.some((row) => row.program === program));
     const own = ofProgram.filter((group) => !shared.includes(group));
     const link = own.length < ofProgram.length ? 'It also reads [shared settings](#shared-settings).\n\n' : '';
     return `## ${program}\n\n${link}${settingsTable(own)}`;
   });
-  return [`## Shared settings\n\n${settingsTable(shared)}`, ...programSections].join('\n\n');
+  sections.push(`## Shared settings\n\n${settingsTable(shared)}`);
+  const links = Object.entries(configFiles).map(([program, file]) => `- [${program}](../../${file})`);
+  if (links.length > 0)
+    sections.push(
+      `## Other programs\n\nEach program's \`config.ts\` describes its remaining settings:\n\n${links.join('\n')}`,
+    );
+  return sections.join('\n\n');
 }
 
 /** Each group becomes one row, which has the full name of each setting, so that a search finds it. */

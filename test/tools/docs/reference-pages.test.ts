@@ -23,11 +23,11 @@ describe('settings', () => {
       A_MAX: integerFrom(0, 5).describe('a | b').optional(),
     });
     expect(headingsAndRows(settingsSections({ a: schema }))).toEqual([
-      '## Shared settings',
       '## a',
       '| `A_PORT` | the port | a whole number from 1 to 9 | required |',
       '| `A_TLS` | use TLS | true or false | `true` |',
       '| `A_MAX` | a \\| b | a whole number from 0 to 5 |  |',
+      '## Shared settings',
     ]);
   });
 
@@ -36,18 +36,37 @@ describe('settings', () => {
     const a = z.strictObject({ A_TLS: tls, A_LOG: flag.default(true).describe('log') });
     const bc = z.strictObject({ B_C_TLS: tls, B_C_OTHER_TLS: tls, B_C_LOG: flag.default(false).describe('log') });
     expect(headingsAndRows(settingsSections({ a, 'b-c': bc }))).toEqual([
-      '## Shared settings',
-      '| `A_TLS`, `B_C_TLS` | use TLS | true or false | required |',
       '## a',
       '| `A_LOG` | log | true or false | `true` |',
       '## b-c',
       '| `B_C_OTHER_TLS` | use TLS | true or false | required |',
       '| `B_C_LOG` | log | true or false | `false` |',
+      '## Shared settings',
+      '| `A_TLS`, `B_C_TLS` | use TLS | true or false | required |',
     ]);
   });
 
-  test('are rejected without a description', () =>
-    expect(() => settingsSections({ a: z.strictObject({ A_TLS: flag }) })).toThrow('A_TLS has no description'));
+  test('of a program with a linked file are listed only if they are shared', () => {
+    const tls = flag.describe('use TLS');
+    const schemas = {
+      a: z.strictObject({ A_TLS: tls }),
+      b: z.strictObject({ B_TLS: tls, B_LOG: flag.describe('log') }),
+    };
+    const text = settingsSections(schemas, {}, { b: 'app/b/config.ts' });
+    expect(headingsAndRows(text)).toEqual([
+      '## a',
+      '## Shared settings',
+      '| `A_TLS`, `B_TLS` | use TLS | true or false | required |',
+      '## Other programs',
+    ]);
+    expect(text).toContain('- [b](../../app/b/config.ts)');
+  });
+
+  test('are rejected without a description, even if the page only links to them', () => {
+    const schemas = { a: z.strictObject({ A_TLS: flag }) };
+    expect(() => settingsSections(schemas)).toThrow('A_TLS has no description');
+    expect(() => settingsSections(schemas, {}, { a: 'app/a/config.ts' })).toThrow('A_TLS has no description');
+  });
 });
 
 describe('environment fields', () => {
