@@ -97,7 +97,7 @@ program
   .action((region: string) => reportErrors(sendAndPrint({ command: 'near', region })));
 program
   .command('flows')
-  .description('Tests connectivity between hosts and compares the result with docs/reference/flow-matrix.md.')
+  .description('Tests connectivity between hosts and compares the result with the flows that the templates allow.')
   .action(() => reportErrors(sendAndPrint({ command: 'flows' }, (result) => JSON.stringify(result, null, 1))));
 program
   .command('sign-up')
@@ -113,7 +113,7 @@ program
   );
 program
   .command('deploy')
-  .description('Builds the images of the working tree, and runs `picl-idp deploy` in the running rehearsal.')
+  .description('Builds the images of the working tree, and runs `picl-idp deploy --yes --defer-restarts`.')
   .option('--assembly <folder>', 'deploy this cloud assembly instead (the output of `npm run synth`)')
   .option('--cdk', 'run `cdk deploy` instead, without the guard, migrations or smoke tests')
   .option('--region <region>', 'like --cdk, for the stacks of this region')

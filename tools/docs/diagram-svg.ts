@@ -45,7 +45,7 @@ const SYNC_NOTES: Readonly<Record<number, readonly string[]>> = {
   2: ["A user's Sync data is in one region. Only an operator moves users."],
 };
 const FOOTER =
-  'Generated from the templates by npm run docs. docs/reference/flow-matrix.md lists every allowed connection.';
+  'Generated from the templates by npm run docs. docs/reference/flow-matrix.md lists the flows of production.';
 
 const STYLE = `
   svg { color-scheme: light dark; --paper: #ffffff; --ink: #1d2733; --soft: #5b6876; --region: #f4f6f9; --edge: #c9d2dc;

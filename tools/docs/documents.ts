@@ -24,7 +24,7 @@ export async function generateDocuments(stacks: readonly AssembledStack[]): Prom
   return {
     ...deployPolicyFiles(stacks),
     ...boundaryFiles(stacks),
-    'docs/reference/flow-matrix.md': flowMatrixPage(environments),
+    'docs/reference/flow-matrix.md': flowMatrixPage(productionOrAll(environments, stacks)),
     'docs/reference/permissions.md': permissionsPage({ ...environments, [releasesLabel(environments)]: releases }),
     ...(cassandra && { 'docs/aws/topology.svg': await topologyDiagram(cassandra) }),
     ...(mysql && { 'docs/aws/topology-mysql.svg': await topologyDiagram(mysql) }),
@@ -34,9 +34,22 @@ export async function generateDocuments(stacks: readonly AssembledStack[]): Prom
 /** Sorts environments that retain data first, then by descending size. */
 function environmentNames(stacks: readonly AssembledStack[]): readonly string[] {
   const names = [...new Set(stacks.flatMap(({ environment }) => environment ?? []))].sort();
-  const keepsData = (name: string) => Number(stacksOf(stacks, name).some((stack) => stack.terminationProtection));
+  const rank = (name: string) => Number(keepsData(stacks, name));
   const size = (name: string) => resourcesOf(stacksOf(stacks, name)).length;
-  return names.sort((left, right) => keepsData(right) - keepsData(left) || size(right) - size(left));
+  return names.sort((left, right) => rank(right) - rank(left) || size(right) - size(left));
+}
+
+function keepsData(stacks: readonly AssembledStack[], name: string): boolean {
+  return stacksOf(stacks, name).some((stack) => stack.terminationProtection);
+}
+
+/** Returns the environments that retain data, or all of them if none does. */
+function productionOrAll(
+  environments: Readonly<Record<string, Topology>>,
+  stacks: readonly AssembledStack[],
+): Readonly<Record<string, Topology>> {
+  const production = Object.entries(environments).filter(([name]) => keepsData(stacks, name));
+  return production.length > 0 ? Object.fromEntries(production) : environments;
 }
 
 /** An environment may itself be called `releases`. */

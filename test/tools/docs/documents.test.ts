@@ -143,10 +143,19 @@ describe('the generated documents', () => {
     expect(box['docs/reference/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## dev']);
     const regions = await generateDocuments(stacksOf(stacks, 'loadtest'));
     expect(regions['docs/aws/topology.svg']).toContain('The topology of loadtest');
-    expect(regions['docs/reference/flow-matrix.md']?.match(/^## .*/gm)).toEqual([
-      '## loadtest at a glance',
-      '## loadtest',
-    ]);
+    expect(regions['docs/reference/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## loadtest']);
+  });
+
+  test('list the flows of the environments that retain data, and explain only the names that those use', async () => {
+    const { 'docs/reference/flow-matrix.md': page = '' } = await fixtureDocuments();
+    expect(page.match(/^## .*/gm)).toEqual(['## prod']);
+    expect(page).toContain('| keysigner | the internal service');
+    expect(page).not.toContain('mail sink');
+  });
+
+  test('list the flows of every environment if none retains data', async () => {
+    const documents = await generateDocuments([...stacksOf(stacks, 'dev'), ...stacksOf(stacks, 'loadtest')]);
+    expect(documents['docs/reference/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## loadtest', '## dev']);
   });
 
   test('list permissions without specific regions, accounts, nodes or release hashes', async () => {

@@ -1,6 +1,6 @@
 /**
  * Implements `npm run rehearse -- flows`, which checks that instances can open exactly the connections that
- * `docs/reference/flow-matrix.md` allows.
+ * the templates allow.
  */
 
 import { readTopology } from '../../../cli/topology/model.ts';

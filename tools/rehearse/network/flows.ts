@@ -1,5 +1,5 @@
 /**
- * Verifies that the network of a rehearsal (the local emulation of AWS) allows the flows in `docs/reference/flow-matrix.md` and
+ * Verifies that the network of a rehearsal (the local emulation of AWS) allows the flows of the templates and
  * blocks all others. A flow is a permitted combination of source, destination and port range.
  * Connections from the internet start in `SANDBOX_NAMESPACE`, the network namespace of this process.
  */
