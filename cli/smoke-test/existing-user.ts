@@ -1,4 +1,8 @@
-/** A test account that one release creates, and that the next release must still serve. Each function makes one attempt. */
+/**
+ * A test account that one release creates, and that the next release must still serve. Each function makes one attempt.
+ * `test/cli/smoke-test/credentials.test.ts` lists the credentials that the account does not hold, with the reasons.
+ * Backup codes are sent only for a reset, never at sign-in. While it exists, the account counts as one Sync user.
+ */
 
 import { randomBytes } from 'node:crypto';
 import type { Session } from '../../app/client/client.ts';

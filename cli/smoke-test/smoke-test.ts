@@ -46,7 +46,10 @@ export interface SmokeResult {
   readonly checks: readonly SmokeCheck[];
 }
 
-/** Makes one attempt, in which every request has a timeout. Never throws. */
+/**
+ * Makes one attempt, in which every request has a timeout. Never throws. The account's rate limits allow 25 runs in 15
+ * minutes.
+ */
 export function runSmokeTest(environment: Environment, region: string): Promise<SmokeResult> {
   return withTarget(environment, { region, accountName: `smoke-${region}` }, runSmokeChecks);
 }

@@ -16,7 +16,8 @@ const POLICY_FILES: readonly string[] = Object.values(DEPLOY_POLICY_FILES);
 const exists = (path: string) => existsSync(path) || OPTIONAL_FILE.test(path) || POLICY_FILES.includes(path);
 
 const texts = new Map(PAGES.map((path) => [path, readFileSync(path, 'utf8')]));
-const scripts = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);
+const scriptCommands: Record<string, string> = JSON.parse(readFileSync('package.json', 'utf8')).scripts;
+const scripts = Object.keys(scriptCommands);
 
 test.each(PAGES)('%s: every link points to an existing file and heading', (page) => {
   const links = [...textOf(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
@@ -63,11 +64,22 @@ test('every page and heading that a message or an alarm of version 0.4.0 or late
   expect(links.filter((link) => !isInManual(link))).toEqual([]);
 });
 
-test('commands.md lists every npm script', () => {
-  const text = textOf('docs/reference/commands.md');
-  const runByNpm = ['prepare', 'postpack'];
-  const commands = scripts.filter((script) => !runByNpm.includes(script));
-  expect(commands.filter((script) => !new RegExp(`npm (run )?${script}\\b`).test(text))).toEqual([]);
+/** The npm scripts that neither a page nor a tool's source describes. */
+const OTHER_SCRIPTS = [
+  // npm runs these two when it packs the package.
+  'prepare',
+  'postpack',
+  // Builds `client-dist/`, which is committed so that the client needs no install scripts.
+  'client',
+];
+
+test('every npm script is described by a page, by the source of a tool, or by the --help of its command', () => {
+  const tools = globSync('{bin,tools}/**/*.ts').map((file) => readFileSync(file, 'utf8'));
+  const text = [...texts.values(), ...tools].join('\n');
+  const isCommand = (script: string) => scriptCommands[script]?.endsWith(`cli/picl-idp.ts ${script}`);
+  const isNamed = (script: string) => new RegExp(`npm (run )?${script}(?![\\w:])`).test(text);
+  const undescribed = scripts.filter((script) => !isCommand(script) && !isNamed(script));
+  expect(undescribed.filter((script) => !OTHER_SCRIPTS.includes(script))).toEqual([]);
 });
 
 function isInManual({ page, anchor }: { page: string; anchor: string | undefined }): boolean {

@@ -1,4 +1,4 @@
-/** Fails if users can hold a kind of credential or link that a deploy neither checks nor documents as an exception. */
+/** Fails if users can hold a kind of credential or link that a deploy neither checks nor lists here as an exception. */
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
@@ -25,29 +25,38 @@ const HELD = {
   '/': 'old email links',
 };
 
-/** The kinds in each row of the manual's table of exceptions. */
-const EXCEPTIONS = {
-  'access tokens, Sync tokens and BrowserID certificates': ['signAccessToken', 'signCertificate'],
-  'the tokens between two steps of a sign-in, password change or reset': [
-    'authorizationCode',
-    'keyFetchToken',
-    'pendingSession',
-    'passwordChangeToken',
-    'accountResetToken',
-  ],
-  "sessions for pairing and the password history, and a pairing's QR code": ['phone_pairing', 'password_history'],
-  'the codes in verification and unlock emails': [
-    '/v1/verify_email',
-    'X-Verify-Code',
-    '/v1/complete_unlock_account',
-    'X-Unlock-Code',
-  ],
-  'the codes for a change of address': ['pendingEmails', 'X-Email-Change-Code'],
-  'the one-time password in a reset email': ['X-Password-Forgot-Otp'],
-  'the link to set up Sync, which is emailed after verification': ['syncUrl'],
-  'an unused invitation': [],
-  'refresh tokens of OAuth clients that you configure': [],
-};
+/**
+ * The kinds that the account does not hold. "Existing users" in docs/reference/commands.md summarizes them.
+ *
+ * Two more have no name in the code. An unused invitation is a reset link for a new account, and the smoke test opens a
+ * new one. Refresh tokens of the OAuth clients that an operator configures are not checked.
+ */
+const EXCEPTIONS = [
+  // Clients renew access tokens, Sync tokens and BrowserID certificates by themselves. The checks get new ones.
+  'signAccessToken',
+  'signCertificate',
+  // Clients use these within minutes, between two steps. The checks get new ones, except for a password change.
+  'authorizationCode',
+  'keyFetchToken',
+  'pendingSession',
+  'passwordChangeToken',
+  'accountResetToken',
+  // These sessions and a pairing's QR code expire within ten minutes. They are not checked.
+  'phone_pairing',
+  'password_history',
+  // The command cannot read the codes in verification and unlock emails. It loads only their pages.
+  '/v1/verify_email',
+  'X-Verify-Code',
+  '/v1/complete_unlock_account',
+  'X-Unlock-Code',
+  // The codes for a change of address expire within a day. They are not checked.
+  'pendingEmails',
+  'X-Email-Change-Code',
+  // The one-time password consists of the reset link's token and code. Its route, `verify_otp`, is not checked.
+  'X-Password-Forgot-Otp',
+  // The link to set up Sync holds no secret, and has its own setting, DBWRITER_MAIL_SYNC_URL. It is not checked.
+  'syncUrl',
+];
 
 /** The fields of the security record and the email headers with which no user can sign in. */
 const NOT_CREDENTIALS = ['setup', 'suspendedAt', 'minGeneration', 'mailbox', 'X-Link', 'X-Uid', 'X-Service-ID'];
@@ -72,14 +81,9 @@ test('each kind of credential and link is held by the existing user, or is an ex
     // Each code in an email is also in a header.
     ...namesIn('app/mail/render.ts', /.*/s, /'(X-[\w-]+)'/g),
   ]);
-  const covered = [...Object.keys(HELD), ...Object.values(EXCEPTIONS).flat(), ...NOT_CREDENTIALS];
+  const covered = [...Object.keys(HELD), ...EXCEPTIONS, ...NOT_CREDENTIALS];
   expect([...kinds].sort()).toEqual(covered.sort());
   expect(EXISTING_USER_CHECKS).toEqual(expect.arrayContaining(Object.values(HELD)));
-});
-
-test('the manual prints exactly these exceptions', () => {
-  const rows = namesIn('docs/reference/commands.md', /(?<=\| exception \| why \|\n).*?\n\n/s, /^\| (.*?) \|/gm);
-  expect(rows).toEqual(Object.keys(EXCEPTIONS));
 });
 
 const builtInIds = [...allClients([]).keys()];

@@ -1,7 +1,6 @@
 /** Compares the smoke test's requests to a real box with those recorded from Firefox. It needs no browser. */
 
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { getGlobalDispatcher } from 'undici';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
@@ -35,14 +34,16 @@ const PHONE_PROTOCOL: Protocol = {
   'POST /v1/oauth/token (anonymous, refresh_token)': ['field client_id', 'field refresh_token', 'field scope'],
 };
 
-/** What each row of the manual's table of exceptions covers. */
-const EXCEPTIONS: Readonly<Record<string, RegExp>> = {
-  'the `Timestamp` header of the accounts service': /: receives timestamp$/,
-  'the `X-Weave-Records` header of a download': /: receives x-weave-records$/,
-};
+/** The only parts of Firefox's recorded traffic that the smoke test does not check. */
+const EXCEPTIONS: readonly RegExp[] = [
+  // Firefox does not read the `Timestamp` header of the accounts service.
+  /: receives timestamp$/,
+  // Firefox does not read the `X-Weave-Records` header of a download, and long lists omit it.
+  /: receives x-weave-records$/,
+];
 
 const required = mergeProtocols([readRecording().requests, PHONE_PROTOCOL]);
-const isException = (item: string) => Object.values(EXCEPTIONS).some((pattern) => pattern.test(item));
+const isException = (item: string) => EXCEPTIONS.some((pattern) => pattern.test(item));
 const cleanup = new AsyncDisposableStack();
 const fetch = checkedFetch(getGlobalDispatcher());
 let box: TestBox;
@@ -79,7 +80,7 @@ function withoutRequestHeader(name: string): CheckedFetch {
   };
 }
 
-test('it uses every route, scheme, header and field that Firefox uses, or the manual names an exception', () => {
+test('it uses every route, scheme, header and field that Firefox uses, apart from the exceptions', () => {
   expect(listMissing(required, sent).filter((item) => !isException(item))).toEqual([]);
 });
 
@@ -101,12 +102,9 @@ test.each(responseHeaders.filter(({ item }) => !isException(item)))(
   },
 );
 
-test('the manual prints exactly the exceptions, and each is needed', () => {
-  const [table = ''] =
-    /(?<=\| not checked \| why \|\n).*?\n\n/s.exec(readFileSync('docs/reference/commands.md', 'utf8')) ?? [];
-  expect([...table.matchAll(/^\| (.*?) \|/gm)].map(([, row]) => row)).toEqual(Object.keys(EXCEPTIONS));
+test('each exception is needed', () => {
   const items = [...listMissing(required, sent), ...responseHeaders.map(({ item }) => item)];
-  expect(Object.values(EXCEPTIONS).filter((pattern) => !items.some((item) => pattern.test(item)))).toEqual([]);
+  expect(EXCEPTIONS.filter((pattern) => !items.some((item) => pattern.test(item)))).toEqual([]);
 });
 
 test('it fails without a retry if stale preconditions succeed', async () => {
