@@ -27,7 +27,12 @@ export function costCommand(): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nExits with code 1 if the templates contain a resource type with no known price, or if the environment is too small for --users.',
+      `
+Request sizes are measured. The behavior of users, cross-zone bytes, Aurora I/O and CPU times are estimates.
+Each new connection is priced as a full TLS handshake; idleTimeoutSeconds and ecdsaCertificates reduce that cost.
+Capacity is checked for the services, the Sync database and a box, but not for the accounts' database.
+
+Exits with code 1 if the templates contain a resource type with no known price, or if the environment is too small for --users.`,
     )
     .action(async (environment: string, options: CostOptions) => {
       // Imported lazily to keep `--help` fast.
