@@ -6,7 +6,11 @@ import { hostname, httpUrl, regionName, secretReference, text } from '../platfor
 
 /** 1 for a run that failed, and otherwise 0. */
 export const PROBE_METRIC = 'ProbeFailed';
-/** A region has one run in each interval. `picl-idp-probe.timer` has the same value. */
+/**
+ * A region has one run in each interval. `picl-idp-probe.timer` has the same value. Each run revokes a session, which
+ * makes 480 a day. MySQL prunes them. Cassandra keeps them for 500 days, and the account's partition holds the
+ * tombstones of ten days, about 4,800.
+ */
 export const PROBE_INTERVAL_MINUTES = 3;
 
 /** The CDK app validates user data against this schema too. */
