@@ -66,6 +66,8 @@ function keyReadPattern({ environment, region, readerRoleArns }: KeyReadAlarmOpt
       requestParameters: {
         $or: [{ secretId: keyIds }, { secretIdList: keyIds }, { filters: { key: [{ exists: true }] } }],
       },
+      // Not verified on AWS: `$or` beside other fields. EventBridge documents it, but cdk-preflight expects
+      // "Unrecognized match type". If so, split the rule.
       $or: unexpectedCallers,
     },
   };

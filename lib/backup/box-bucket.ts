@@ -24,6 +24,8 @@ export interface BoxBucketProps {
  * revokes old sessions, and it can go to another account, which a snapshot under the default EBS key cannot.
  * Resources: a retained, versioned bucket with Object Lock. A backup holds every key, so only the box may read it.
  * Failure behavior: a version expires only after a newer one exists, so the last backup stays if backups stop.
+ * Not verified on AWS: that the box's timers run, and that the bucket admits its role. If not, "Box backup is missing"
+ * keeps firing.
  */
 export class BoxBucket extends Construct {
   constructor(scope: Construct, id: string, { environment, account }: BoxBucketProps) {

@@ -55,6 +55,7 @@ export function createDailyPlan(
   { vault, copyArns, recoveryPointTags }: DailyPlanProps,
 ): CfnBackupPlan {
   const lifecycle = { deleteAfterDays: RETENTION_DAYS };
+  // Not verified on AWS: that a plan can name a vault that does not exist yet. Vaults cannot move to an earlier stack.
   const copyActions = copyArns.map((destinationBackupVaultArn) => ({ destinationBackupVaultArn, lifecycle }));
   return new CfnBackupPlan(scope, 'Plan', {
     backupPlan: {

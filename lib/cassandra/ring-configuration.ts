@@ -54,6 +54,8 @@ export class RingConfiguration extends Construct {
         ],
       },
     });
+    // Not verified on AWS: that State Manager keeps running associations without a dispatch role, which it plans to
+    // require. If not, configuration drift stays until `ring roll`.
     new CfnAssociation(this, 'Association', {
       associationName: documentName(environment),
       name: document.ref,

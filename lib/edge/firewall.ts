@@ -157,6 +157,8 @@ export class Firewall extends Construct {
   }
 }
 
+// Not verified on AWS: that the reputation list has no address in `rateLimitExempt`, which this rule does not exempt.
+// If those users get 403, add an IP set to the exemptions.
 function knownAttackers(exemptions: readonly CfnWebACL.StatementProperty[]): CfnWebACL.RuleProperty {
   const paths = PATHS_FOR_ANY_REPUTATION.map((path) => matchPath('EXACTLY', path));
   return {

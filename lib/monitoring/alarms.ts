@@ -112,6 +112,7 @@ export class Alarms extends Construct {
       threshold,
       evaluationPeriods: outOf ?? periods,
       ...(outOf === undefined ? {} : { datapointsToAlarm: periods }),
+      // Not verified on AWS: that CloudFormation accepts `EvaluationWindow`.
       ...(wallClock ? { evaluationWindow: { wallClockWindow: { timezone: 'UTC' } } } : {}),
       ...(warmsUp ? { warmUpConfiguration: WARM_UP } : {}),
       treatMissingData: missing,

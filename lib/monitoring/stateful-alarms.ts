@@ -178,6 +178,7 @@ export function addBackupAlarms(alarms: Alarms, options: BackupAlarmsOptions): v
   if (isCopied) {
     add('BackupCopyFailed', {
       article: 'Backup copy job failed',
+      // Not verified on AWS: that this metric names the source vault. `doctor` reports a failed copy in any case.
       metric: metric('NumberOfCopyJobsFailed'),
       ...hourly,
     });

@@ -38,6 +38,7 @@ export function addSyncFailoverAlarms(alarms: Alarms, balancer: Balancer, certif
     article: 'Sync node health check is failing',
     metric: {
       namespace: 'AWS/ApplicationELB',
+      // Not verified on AWS: that Route 53's checks count in this metric. If not, the alarm never clears.
       name: 'HTTPCode_Target_2XX_Count',
       statistic: 'Sum',
       dimensions: { LoadBalancer: fullName, TargetGroup: heartbeatTargetGroupFullName },
@@ -63,7 +64,7 @@ export function addOtherSyncNodeAlarm(alarms: Alarms, environment: Environment, 
     when: 'above',
     // Anyone's requests count, so a stray one must not fire the alarm. Each dbwriter polls 12 times a minute.
     threshold: 5,
-    // The metric arrives up to three minutes late.
+    // The metric arrives up to three minutes late (not verified on AWS). If it is later, raise `outOf`.
     periods: 3,
     outOf: 6,
   });

@@ -112,6 +112,7 @@ export class Aurora extends Construct {
         dbClusterIdentifier: cluster.ref,
         engine: AURORA_ENGINE,
         dbInstanceClass: instanceType,
+        // Not verified on AWS: that this is one of the three zones in which RDS stores the cluster. If not, remove it.
         availabilityZone: zone.name,
         caCertificateIdentifier: RDS_CA.identifier,
         publiclyAccessible: false,
@@ -171,6 +172,8 @@ export class Aurora extends Construct {
     });
     const parameters = new CfnDBClusterParameterGroup(this, 'Parameters', {
       description,
+      // Not verified on AWS: that Aurora reports version 8.4.*, and lets the master user manage the services'
+      // privileges, as cli/mysql/aurora expects.
       family: 'aurora-mysql8.4',
       parameters: {
         require_secure_transport: 'ON',

@@ -21,6 +21,7 @@ export interface PoolReservationsProps {
 /**
  * Prevents AWS from assigning fixed addresses to other instances.
  * Resources: subnet CIDR reservations for load balancers and Cassandra nodes.
+ * Not verified on AWS: a fixed address inside a reservation. Cassandra's certificates and seeds need fixed addresses.
  */
 export class PoolReservations extends Construct {
   constructor(scope: Construct, id: string, { network, region }: PoolReservationsProps) {

@@ -40,6 +40,8 @@ export function storeSettings(
   const other = otherServingRegion(environment, region);
   return {
     ...common,
+    // Not verified on AWS: that readers stay within the second that a write waits for them. If not, set
+    // `*_MYSQL_REPLICA_WAIT_MS` here.
     [`${prefix}_MYSQL_REPLICA_URLS`]: mysql.instances.map(urlOf).join(','),
     ...(other && {
       // Dbwriters have the same URL in both regions. It is in their certificate and in each call's signature.

@@ -17,6 +17,7 @@ const TABLE = '1000';
 const PRIORITY = '1000';
 /**
  * The inter-region MTU on AWS. Instances use a larger one within a VPC, and oversized packets may be dropped silently.
+ * Not verified on AWS: that the second interface carries packets of this size. If repairs hang, lower it.
  */
 const INTER_REGION_MTU = 8500;
 /**
