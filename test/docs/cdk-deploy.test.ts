@@ -14,4 +14,4 @@ test('the page has the current commands: npm run docs updates it', () => {
 });
 
 test('a page without a generated block is an error', () =>
-  expect(() => withPlannedCommands(page.replace('block: box', ''))).toThrow('has no block that starts with'));
+  expect(() => withPlannedCommands(page.replace('block: one-region', ''))).toThrow('has no block that starts with'));

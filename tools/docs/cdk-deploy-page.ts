@@ -1,4 +1,4 @@
-/** Fills the command blocks of docs/aws/cdk-deploy.md with the planner's steps for an empty account. */
+/** Fills the command block of docs/aws/cdk-deploy.md with the planner's steps for an empty account. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,19 +22,16 @@ import { exampleEnvironment, exampleTopology } from './example-environment.ts';
 
 export const CDK_DEPLOY_PAGE = 'docs/aws/cdk-deploy.md';
 
-const SIZES = ['box', 'one-region', 'two-regions'] as const;
+const OPENING = '<!-- npm run docs writes this block: one-region -->\n```sh\n';
 /** A project needs these options, and a clone's cdk.json has the same values. */
 const BOOTSTRAP_OPTIONS = `--toolkit-stack-name ${TOOLKIT_STACK} --qualifier ${BOOTSTRAP_QUALIFIER}`;
 
-/** @throws Error if the page lacks the block of a size. */
+/** @throws Error if the page lacks the block. */
 export function withPlannedCommands(page: string): string {
-  return SIZES.reduce((text, size) => {
-    const opening = `<!-- npm run docs writes this block: ${size} -->\n\`\`\`sh\n`;
-    const block = new RegExp(`${opening}[^\`]*`);
-    if (!block.test(text)) throw new Error(`${CDK_DEPLOY_PAGE} has no block that starts with:\n${opening}`);
-    const steps = planFirstDeploy(exampleEnvironment(exampleTopology(size)));
-    return text.replace(block, () => `${opening}${numberedScriptLines(steps).join('\n')}\n`);
-  }, page);
+  const block = new RegExp(`${OPENING}[^\`]*`);
+  if (!block.test(page)) throw new Error(`${CDK_DEPLOY_PAGE} has no block that starts with:\n${OPENING}`);
+  const steps = planFirstDeploy(exampleEnvironment(exampleTopology('one-region')));
+  return page.replace(block, () => `${OPENING}${numberedScriptLines(steps).join('\n')}\n`);
 }
 
 function planFirstDeploy(environment: Environment): readonly Step[] {
