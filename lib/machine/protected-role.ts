@@ -43,6 +43,7 @@ export class ProtectedRole extends CfnRole {
   protected override renderProperties(props: Record<string, unknown>): Record<string, unknown> {
     const rendered = super.renderProperties(props);
     if (!this.expectsPolicies && !this.#hasAddedPolicy()) return rendered;
+    // The role's own appends are not denied, so an added policy can extend them to another environment's log groups.
     const Statement = [
       ...LOG_GROUPS.map((name) => denial(name, this.#statements)),
       // An account's subscription filter forwards the events of every log group.
