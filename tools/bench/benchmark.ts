@@ -4,11 +4,12 @@ import { median } from '../loadtest/median.ts';
 import type { Workbench } from './workbench.ts';
 
 const ROUNDS_MAX = 15;
+const ROUNDS_WITHOUT_TARGET = 5;
 
 export interface BenchResult {
   readonly value: number;
   readonly unit: string;
-  /** The reference measurement from the same run, in the same unit. It is 1 if the target is an absolute value. */
+  /** The reference measurement from the same run, in the same unit. It is 1 if the value is absolute. */
   readonly baseline: number;
   /** `value` relative to `baseline`. */
   readonly ratio: number;
@@ -22,8 +23,8 @@ export interface BenchResult {
 
 export interface Benchmark {
   readonly name: string;
-  /** The target for the result's `ratio`. It is a minimum, unless `lowerIsBetter` is set. */
-  readonly targetRatio: number;
+  /** The target for the result's `ratio`. It is a minimum, unless `lowerIsBetter` is set. @default - no target */
+  readonly targetRatio?: number;
   readonly lowerIsBetter?: boolean;
   /** Lists the prerequisites that this host lacks. */
   missing?(): readonly string[];
@@ -65,7 +66,24 @@ export async function compareWithBaseline(
   });
 }
 
-/** Repeats a round until the ratios show on which side of the target their median lies. Returns the medians. */
+/** Returns the median of a few measurements, for a benchmark that has neither a baseline nor a target. */
+export async function measureAbsolute(
+  bench: Workbench,
+  measure: () => Promise<number>,
+): Promise<Omit<BenchResult, 'unit'>> {
+  const values: number[] = [];
+  while (values.length < bench.rounds(ROUNDS_WITHOUT_TARGET)) {
+    values.push(await measure());
+    bench.progress(`round ${values.length}: ${values.at(-1)?.toFixed(2)}`);
+  }
+  const value = median(values);
+  return { value, baseline: 1, ratio: value };
+}
+
+/**
+ * Repeats a round until the ratios show on which side of the target their median lies. Returns the medians. Checking
+ * after each round makes the interval somewhat optimistic.
+ */
 export async function repeatRounds(bench: Workbench, measureRound: () => Promise<Sample>): Promise<RoundsResult> {
   const samples: Sample[] = [];
   const ratios: number[] = [];

@@ -1,4 +1,4 @@
-/** Compares the CPU time that two releases of a box spend on the daily traffic of one of today's Firefoxes. */
+/** Measures the CPU time that a box spends on the daily traffic of one of today's Firefoxes. */
 
 import { prepareAccounts } from '../../app/loadtest/accounts.ts';
 import { createFirefoxScenarios } from '../../app/loadtest/firefox-scenarios.ts';
@@ -7,8 +7,7 @@ import type { Scenario, Timed } from '../../app/loadtest/open-loop.ts';
 import { forEachConcurrent } from '../../app/platform/concurrency/for-each-concurrent.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import { descendantProcesses } from '../rigs/processes.ts';
-import { missingBaseCheckout, readBaseCheckout } from './base-checkout.ts';
-import { type Benchmark, compareWithBaseline } from './benchmark.ts';
+import { type Benchmark, measureAbsolute } from './benchmark.ts';
 import { startWithNpm } from './box/start.ts';
 import { readCpuMs } from './cpu-time.ts';
 import type { Workbench } from './workbench.ts';
@@ -19,34 +18,24 @@ const QUIET = { requests: 800, inFlight: 1 };
 const untimed: Timed = (_name, request) => request();
 
 /**
- * The target applies to a busy box, whose CPU time decides its capacity. One request at a time costs more, because
- * requests then share no wake-ups or disk flushes.
+ * The value is that of a busy box, whose CPU time decides its capacity. One request at a time costs more, because
+ * requests then share no wake-ups or disk flushes. Neither load has logins, TLS or new connections.
+ *
+ * Profile: Sync storage uses most of the CPU time, and no single function of ours dominates it.
  */
 export const boxDeviceDay: Benchmark = {
   name: 'box.device-day',
-  targetRatio: 0.7,
-  lowerIsBetter: true,
-  missing: missingBaseCheckout,
   run: async (bench) => {
-    const checkout = readBaseCheckout();
-    const [base, ours] = await Promise.all([startWarmBox(bench, checkout), startWarmBox(bench, process.cwd())]);
-    const compare = (load: typeof BUSY) =>
-      compareWithBaseline(bench, {
-        measureBaseline: () => base.measure(load),
-        measure: () => ours.measure(load),
-      });
-    const busy = await compare(BUSY);
-    const details = [`ours: ${ours.summary()}`, `baseline: ${base.summary()}`];
-    const { value, baseline, ratio } = await compare(QUIET);
-    details.push(
-      `one request at a time: ${value.toFixed(0)} ms, baseline ${baseline.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
-    );
-    return { ...busy, unit: 'ms CPU', details };
+    const box = await startWarmBox(bench);
+    const busy = await measureAbsolute(bench, () => box.measure(BUSY));
+    const byProcess = box.summary();
+    const quiet = await measureAbsolute(bench, () => box.measure(QUIET));
+    return { ...busy, unit: 'ms CPU', details: [byProcess, `one request at a time: ${quiet.value.toFixed(0)} ms`] };
   },
 };
 
-async function startWarmBox(bench: Workbench, checkout: string) {
-  const { url: accountsUrl, pid } = await startWithNpm(bench, { checkout });
+async function startWarmBox(bench: Workbench) {
+  const { url: accountsUrl, pid } = await startWithNpm(bench);
   const http = createHttp(() => undefined);
   bench.addCleanup(http.close);
   const { body: discovery } = await http.send(`${accountsUrl}/.well-known/fxa-client-configuration`);

@@ -44,7 +44,13 @@ export const login: Benchmark = {
   },
 };
 
-/** CPU time per login across all services, compared with one `crypto.scrypt` call with the same parameters. */
+/**
+ * CPU time per login across all services, compared with one `crypto.scrypt` call with the same parameters.
+ *
+ * One scrypt is about 95 % of a login's CPU time. Transparent huge pages make ours faster than Node's default, if the
+ * host has glibc 2.35, huge pages of 2 MiB, and `madvise` in /sys/kernel/mm/transparent_hugepage/enabled. With
+ * `always`, the baseline gains as much.
+ */
 export const loginCpu: Benchmark = {
   name: 'login.cpu',
   targetRatio: 0.85,
@@ -82,6 +88,8 @@ async function buildLoginRequest(url: string, [signer]: readonly HawkAccount[]) 
 /**
  * Compares the p99 latency of status polls during 200 simultaneous logins with the p99 on an idle service. Every login
  * must succeed or get a timely 503.
+ *
+ * Profile: polls wait longest during the first half second, while the 200 connections arrive.
  */
 export const loginFlood: Benchmark = {
   name: 'login.flood',

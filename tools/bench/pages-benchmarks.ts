@@ -28,7 +28,12 @@ export const pagesSize: Benchmark = {
   },
 };
 
-/** The time from the first byte until the first field has focus, against a page with one field and no resources. */
+/**
+ * The time from the first byte until the first field has focus, against a page with one field and no resources.
+ *
+ * Profile: of the time beyond the baseline's, about half goes to fetching our script and style sheet, and the rest to
+ * running the script.
+ */
 export const pagesReady: Benchmark = {
   name: 'pages.ready',
   targetRatio: 1.5,

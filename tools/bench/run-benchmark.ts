@@ -16,9 +16,9 @@ export interface BenchmarkReport {
   /** The baseline that `value` is compared with. */
   readonly limit: number | null;
   readonly ratio: number | null;
-  /** The target for `ratio`. */
-  readonly bar: number;
-  /** `null` in a smoke test (`--brief`), which does not check targets. */
+  /** The target for `ratio`, or `null` if the benchmark has none. */
+  readonly bar: number | null;
+  /** `null` without a target, and in a smoke test (`--brief`), which does not check targets. */
   readonly pass: boolean | null;
   /** The ratio of each round. Missing if the benchmark measures once. */
   readonly ratios?: readonly number[];
@@ -32,27 +32,32 @@ export interface BenchmarkReport {
 }
 
 export async function runBenchmark(benchmark: Benchmark, options: WorkbenchOptions): Promise<BenchmarkReport> {
-  const { name, targetRatio, lowerIsBetter = false } = benchmark;
+  const { name, targetRatio } = benchmark;
+  const bar = targetRatio ?? null;
   try {
     const measured = await withWorkbench({ ...options, targetRatio }, benchmark.run);
     const { value, unit, baseline, ratio, ratios, details = [], cpuMsPerRequest } = measured;
     if (!Number.isFinite(ratio)) throw new Error(`a ratio must be a number, got ${value} / ${baseline}`);
-    const pass = lowerIsBetter ? ratio <= targetRatio : ratio >= targetRatio;
     const result = {
       value,
       unit,
       limit: baseline,
       ratio,
-      bar: targetRatio,
-      pass: options.isBrief ? null : pass,
+      bar,
+      pass: options.isBrief ? null : meetsTarget(benchmark, ratio),
       details,
-      ...(ratios && { ratios, inconclusive: isInconclusive(ratios, targetRatio) }),
+      ...(ratios && { ratios, inconclusive: bar !== null && isInconclusive(ratios, bar) }),
     };
     return { name, ...result, ...(cpuMsPerRequest === undefined ? {} : { processorMs: cpuMsPerRequest }) };
   } catch (error) {
     const noMeasurements = { value: null, unit: null, limit: null, ratio: null };
-    return { name, ...noMeasurements, bar: targetRatio, pass: false, details: [], error: explain(error) };
+    return { name, ...noMeasurements, bar, pass: false, details: [], error: explain(error) };
   }
+}
+
+function meetsTarget({ targetRatio, lowerIsBetter = false }: Benchmark, ratio: number): boolean | null {
+  if (targetRatio === undefined) return null;
+  return lowerIsBetter ? ratio <= targetRatio : ratio >= targetRatio;
 }
 
 /** Formats a result as one line, followed by its details. */
@@ -74,21 +79,17 @@ export function formatResult(
   } = report;
   const name = report.name.padEnd(nameWidth);
   if (error !== undefined) return [`${name} FAILED: ${error.replaceAll('\n', '\n  ')}`];
-  const columns = [
-    name,
-    value?.toFixed(1).padStart(9),
-    unit?.padEnd(15),
-    `baseline ${baseline?.toFixed(1)}`.padEnd(18),
-    `ratio ${ratio?.toFixed(2)}`,
-  ];
+  const measurement = [name, value?.toFixed(1).padStart(9), unit?.padEnd(15)].join(' ');
+  const comparison = [`baseline ${baseline?.toFixed(1)}`.padEnd(18), `ratio ${ratio?.toFixed(2)}`].join(' ');
   const outcome = report.inconclusive ? 'INCONCLUSIVE' : pass ? 'pass' : 'MISSED';
   const verdict = pass === null ? 'not checked' : outcome;
+  const target = `target ${lowerIsBetter ? '<=' : '>='} ${targetRatio}`;
   const interval = medianInterval(report.ratios ?? [])?.map((bound) => bound.toFixed(2));
   const processes = Object.entries(cpuMsPerRequest)
     .filter(([, ms]) => ms >= MIN_CPU_MS)
     .map(([process, ms]) => `${process} ${ms.toFixed(2)} ms`);
   return [
-    `${columns.join(' ')}  target ${lowerIsBetter ? '<=' : '>='} ${targetRatio}  ${verdict}`,
+    targetRatio === null ? `${measurement} no target` : `${measurement} ${comparison}  ${target}  ${verdict}`,
     ...(interval ? [`  90 % interval: ${interval.join(' to ')}, over ${report.ratios?.length} rounds`] : []),
     ...details.map((line) => `  ${line}`),
     ...(processes.length === 0 ? [] : [`  CPU time per request: ${processes.join(', ')}`]),

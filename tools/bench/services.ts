@@ -14,7 +14,6 @@ import { forkRole } from '../../app/box/processes/role-process.ts';
 import { buildRelease } from '../../cli/release/build.ts';
 import type { NodeRuntime } from '../rigs/unit-file.ts';
 import { waitWhile } from '../waiting.ts';
-import { buildCheckout } from './base-checkout.ts';
 import { COMPILE_CACHE, type ManagedProcess, manageProcess, pinToCore } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -44,8 +43,6 @@ interface ServicesOptions {
   readonly preload?: string;
   /** Replaces the Node flags and adds the variables of each service. @default those of `npm start` */
   readonly runtime?: NodeRuntime | undefined;
-  /** The checkout whose services run. @default the working tree */
-  readonly checkout?: string | undefined;
 }
 
 export interface Services {
@@ -83,10 +80,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     syncstorage: roles.includes('syncstorage') ? 0 : undefined,
   });
   await ensureStorageNodeSecret(dataFolder, resolveStorageNode(config, ports.syncstorage));
-  const release =
-    options.checkout === undefined
-      ? buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder
-      : buildCheckout(options.checkout);
+  const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
   const plan = planBox(config, { ports, data: dataFolder, release, cassandra: ring, mysql: options.mysql });
   // The services' temporary files are deleted with the benchmark's directory.
   const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE, ...options.runtime?.environment };

@@ -17,6 +17,9 @@ const WITHOUT_VALIDATION = { CDK_VALIDATION: 'false' };
 /** The baseline: loading aws-cdk-lib. The library loads its modules lazily, so every export is accessed. */
 const LOAD_LIBRARY_SCRIPT = "Object.values(require('aws-cdk-lib'))";
 
+/**
+ * In all three rows, the app synthesizes every sample environment. Validation also starts and runs the CDK's validator.
+ */
 export const synthCold: Benchmark = createCliBenchmark('synth.cold', 2.2, WITHOUT_VALIDATION);
 export const synthValidated: Benchmark = createCliBenchmark('synth.validated', 5, {});
 

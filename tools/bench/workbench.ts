@@ -42,7 +42,7 @@ export interface Workbench {
 export interface WorkbenchOptions {
   readonly isBrief: boolean;
   /** @default 1 */
-  readonly targetRatio?: number;
+  readonly targetRatio?: number | undefined;
   /** Shortens benchmarks that have more rounds. */
   readonly roundsMax?: number | undefined;
   readonly progress: (text: string) => void;

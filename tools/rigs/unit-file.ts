@@ -11,8 +11,8 @@ export function serviceNames(): readonly string[] {
 }
 
 /** @returns the values of each setting, in file order. */
-export function readUnit(name: string, checkout = '.'): ReadonlyMap<string, readonly string[]> {
-  const settings = readFileSync(join(checkout, UNITS_FOLDER, name), 'utf8')
+export function readUnit(name: string): ReadonlyMap<string, readonly string[]> {
+  const settings = readFileSync(join(UNITS_FOLDER, name), 'utf8')
     .split('\n')
     .filter((line) => /^\w+=/.test(line))
     .map((line) => ({ setting: line.slice(0, line.indexOf('=')), value: line.slice(line.indexOf('=') + 1) }));
@@ -31,8 +31,8 @@ export interface NodeRuntime {
 }
 
 /** Reads the unit of a service whose `ExecStart` and `Environment` lines have no quotes. */
-export function readNodeRuntime(service: string, checkout?: string): NodeRuntime {
-  const unit = readUnit(`picl-idp-${service}.service`, checkout);
+export function readNodeRuntime(service: string): NodeRuntime {
+  const unit = readUnit(`picl-idp-${service}.service`);
   const wordsOf = (setting: string) => (unit.get(setting) ?? []).flatMap((line) => line.split(' '));
   return {
     nodeFlags: wordsOf('ExecStart').filter((word) => word.startsWith('--')),

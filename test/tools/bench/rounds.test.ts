@@ -1,7 +1,7 @@
 /** Tests how many rounds a benchmark takes, and when its result is inconclusive. */
 
 import { expect, test } from '@jest/globals';
-import { medianInterval, repeatRounds } from '../../../tools/bench/benchmark.ts';
+import { measureAbsolute, medianInterval, repeatRounds } from '../../../tools/bench/benchmark.ts';
 import { formatResult, runBenchmark } from '../../../tools/bench/run-benchmark.ts';
 import type { Workbench } from '../../../tools/bench/workbench.ts';
 
@@ -45,4 +45,18 @@ test('ratios on both sides of the target end after 15 rounds, as inconclusive', 
 
 test('fewer than five rounds are inconclusive', async () => {
   expect(await run([3], 3)).toEqual({ rounds: 3, verdict: 'INCONCLUSIVE' });
+});
+
+test('a benchmark without a target reports the median of five rounds, and no verdict', async () => {
+  const values = [9, 1, 4, 2, 7, 100];
+  const measure = async () => values.shift() ?? 0;
+  const benchmark = {
+    name: 'row',
+    run: async (bench: Workbench) => ({ ...(await measureAbsolute(bench, measure)), unit: 'ms' }),
+  };
+  const options = { isBrief: false, progress: () => undefined, signal: new AbortController().signal };
+  const report = await runBenchmark(benchmark, options);
+  expect(values).toEqual([100]);
+  expect(report).toMatchObject({ value: 4, bar: null, pass: null });
+  expect(formatResult(benchmark, report, 3)).toEqual(['row       4.0 ms              no target']);
 });

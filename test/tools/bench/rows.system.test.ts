@@ -16,8 +16,6 @@ import { withWorkbench } from '../../../tools/bench/workbench.ts';
 import { startMysqlServer } from '../../../tools/mysql/server.ts';
 import { ANY_NUMBER, BRIEF_TEST_TIMEOUT_MS, runBriefly } from './brief-run.ts';
 
-// The checkout is compared with itself.
-process.env['BENCH_BASE_CHECKOUT'] = process.cwd();
 // In CI, a missing prerequisite fails the test instead of skipping it.
 const missingPrerequisites = ({ missing }: (typeof BENCHMARKS)[number]) =>
   process.env['CI'] === 'true' ? [] : (missing?.() ?? []);

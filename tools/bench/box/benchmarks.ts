@@ -38,7 +38,7 @@ export const boxUnavailable: Benchmark = {
   targetRatio: 1.95,
   lowerIsBetter: true,
   run: async (bench) => {
-    const { url, pid } = await startWithNpm(bench, { flags: ['--separate-processes'] });
+    const { url, pid } = await startWithNpm(bench, ['--separate-processes']);
     const account = { email: 'unavailable@example.org', password: BENCH_PASSWORD, preVerified: true };
     const { sessionToken } = await createAccountsClient({ url }).createAccount(account);
     const client = createAccountsClient({ url, retriesMax: 0 });

@@ -47,6 +47,10 @@ export const boxMemory: Benchmark = {
 /**
  * Peak memory during a backup and a first sync, while four users keep logging in: the box's peak RSS, plus the peak of
  * what the backup's process does not share with it. It fails if the box exceeds a real memory limit.
+ *
+ * The limit needs a memory cgroup (v1, usually as root). Without it, the box hashes two passwords at once instead of
+ * one, which adds 64 MB. Profile on the EPYC host: the box peaks at 205 MB, and the backup adds 44 MB of anonymous
+ * memory. The rest of the backup's RSS of 141 MB is mapped files, mainly the Node binary.
  */
 export const boxPeak: Benchmark = {
   name: 'box.peak',

@@ -24,18 +24,11 @@ interface ReleaseBox extends Box {
   startAgain(flags?: readonly string[]): Promise<Box>;
 }
 
-interface NpmOptions {
-  /** May be an older release, so the default arguments must suit all releases. @default the working tree */
-  readonly checkout?: string;
-  /** @default none */
-  readonly flags?: readonly string[];
-}
-
 /** Runs `npm start`, and waits for its ready line. */
-export async function startWithNpm(bench: Workbench, { checkout, flags = [] }: NpmOptions = {}): Promise<Box> {
+export async function startWithNpm(bench: Workbench, flags: readonly string[] = []): Promise<Box> {
   const dataFolder = await mkdtemp(join(bench.folder, 'data-'));
   const args = ['--port', '0', '--mail-port', '0', '--data', dataFolder, ...flags];
-  return runUntilReady(bench, ['npm', 'start', '--', ...args], checkout);
+  return runUntilReady(bench, ['npm', 'start', '--', ...args]);
 }
 
 /**
@@ -53,10 +46,10 @@ export async function startRelease(bench: Workbench, wrapper: readonly string[] 
   return { ...(await start()), dataFolder, startAgain: start };
 }
 
-async function runUntilReady(bench: Workbench, [command = '', ...args]: readonly string[], cwd?: string): Promise<Box> {
+async function runUntilReady(bench: Workbench, [command = '', ...args]: readonly string[]): Promise<Box> {
   const startedAt = performance.now();
   const { pid, child, kill } = manageProcess(bench, 'the box', (output) =>
-    spawn(command, args, { cwd, stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
+    spawn(command, args, { stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
   );
   const url = await new Promise<string>((resolve) => {
     let stdout = '';

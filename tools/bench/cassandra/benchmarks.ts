@@ -14,7 +14,11 @@ import { createStatementRecorder } from './creations.ts';
 
 const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites());
 
-/** Compares the startup of six nodes with that of two, one in each region. A start takes minutes, so it runs once. */
+/**
+ * Compares the startup of six nodes with that of two, one in each region. A start takes minutes, so it runs once.
+ *
+ * Profile on the Xeon host: six nodes take 38 s to see each other, and the migrations 38 s. Two need 10 s and 12 s.
+ */
 export const clusterReady: Benchmark = {
   name: 'ring.ready',
   targetRatio: 2.7,
@@ -32,6 +36,8 @@ export const clusterReady: Benchmark = {
 
 /**
  * Compares status polls through the public API with the two CQL reads that a poll needs: the session and its account.
+ *
+ * Unlike our side, the baseline has no HTTP server or load generator.
  */
 export const cassandraStatusPoll: Benchmark = {
   name: 'cassandra.status.poll',

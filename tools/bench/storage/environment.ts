@@ -33,16 +33,14 @@ interface StorageOptions {
   readonly settings?: Readonly<Record<string, string>>;
   /** An empty database from `createDatabase`. @default SQLite */
   readonly mysql?: MysqlSettings | undefined;
-  /** @default on MySQL, that of the checkout's systemd unit; on SQLite, that of `npm start` */
+  /** @default on MySQL, that of the systemd unit; on SQLite, that of `npm start` */
   readonly runtime?: NodeRuntime | undefined;
-  /** The checkout whose service runs. @default the working tree */
-  readonly checkout?: string | undefined;
 }
 
 /** Starts a storage service with seeded users, numbered from 1. */
 export async function startStorage(
   bench: Workbench,
-  { users, recordsEach, fill, reportsDelay = false, settings, mysql, runtime, checkout }: StorageOptions,
+  { users, recordsEach, fill, reportsDelay = false, settings, mysql, runtime }: StorageOptions,
 ): Promise<StorageUnderTest> {
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
@@ -52,8 +50,7 @@ export async function startStorage(
   const services = await startServices(bench, {
     roles: ['syncstorage'],
     folder,
-    checkout,
-    runtime: runtime ?? (mysql && readNodeRuntime('syncstorage', checkout)),
+    runtime: runtime ?? (mysql && readNodeRuntime('syncstorage')),
     changes: { ...(mysql && serviceSettings(mysql)), ...settings },
     ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
   });

@@ -75,7 +75,12 @@ const peerTodayDelayed: Benchmark = {
   },
 };
 
-/** What a self-hoster would run of each: our whole server on SQLite, and syncstorage-rs with MySQL. */
+/**
+ * What a self-hoster would run of each: our whole server on SQLite, and syncstorage-rs with MySQL.
+ *
+ * Profile: one thread serves all our requests, while syncstorage-rs and MySQL use both cores. SQLite is a quarter of
+ * that thread's time.
+ */
 const peerBox: Benchmark = {
   name: 'peer.box',
   targetRatio: 2,
@@ -92,6 +97,12 @@ const peerBox: Benchmark = {
   },
 };
 
+/**
+ * Profile of `peer.today` and `peer.today.delayed` on the EPYC host: uploads wait for each other's transaction, so our
+ * thread is idle for 52 % of the time with ten connections, and 30 % with 64. Socket writes take 15 and 25 %, garbage
+ * collection under 4 %, and no function of ours more. `mysqld` uses more CPU time than the service. Sending `begin`
+ * during the wait, longer waits for a batch and twice the database connections gain nothing.
+ */
 export const PEER_TODAY_BENCHMARKS: readonly Benchmark[] = [
   onMysql('peer.today', 2, CONNECTIONS),
   // With one connection, no requests share a statement.

@@ -58,7 +58,11 @@ export const storageRead: Benchmark = {
   },
 };
 
-/** Compares the throughput of reads and small uploads for a thousand users with a baseline of ten users. */
+/**
+ * Compares the throughput of reads and small uploads for a thousand users with a baseline of ten users.
+ *
+ * It misses its target because the data outgrows SQLite's cache of 8 MiB.
+ */
 export const storageGrowth: Benchmark = {
   name: 'storage.growth',
   targetRatio: 0.9,

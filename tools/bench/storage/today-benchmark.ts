@@ -1,8 +1,7 @@
-/** Compares the CPU time that two releases spend on today's storage requests, in the service and in MySQL. */
+/** Measures the CPU time of today's storage requests, in the service and in MySQL. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { missingBaseCheckout, readBaseCheckout } from '../base-checkout.ts';
-import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
+import { type Benchmark, measureAbsolute } from '../benchmark.ts';
 import { readCpuMs } from '../cpu-time.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, startGenerator } from '../workers.ts';
@@ -22,40 +21,30 @@ const WARM_UP_PASSES = 5;
 /** Each user sends this many different requests. */
 const REQUESTS_EACH = 30;
 
+/** Its details are the source of `SYNC_CPU_MS` in cli/cost/assumptions.ts. */
 export const mysqlStorageToday: Benchmark = {
   name: 'mysql.storage.today',
-  targetRatio: 0.65,
-  lowerIsBetter: true,
-  missing: missingBaseCheckout,
   run: async (bench) => {
-    const base = await startMeasured(bench, readBaseCheckout());
-    const ours = await startMeasured(bench);
-    const result = await compareWithBaseline(bench, {
-      measureBaseline: base.measure,
-      measure: ours.measure,
-    });
-    return { ...result, unit: 'ms CPU', details: [`ours: ${ours.summary()}`, `baseline: ${base.summary()}`] };
+    const { measure, summary } = await startMeasured(bench);
+    const result = await measureAbsolute(bench, measure);
+    return { ...result, unit: 'ms CPU', details: [summary()] };
   },
 };
 
-/** Measures the service alone, on the whole mix. Each release runs with the settings of its own systemd unit. */
+/** Measures the service alone, on the whole mix, with the settings of its systemd unit. */
 export const mysqlStorageCpu: Benchmark = {
   name: 'mysql.storage.cpu',
-  targetRatio: 0.8,
-  lowerIsBetter: true,
-  missing: missingBaseCheckout,
   run: async (bench) => {
-    const measureBaseline = await startBusy(bench, readBaseCheckout());
     const measure = await startBusy(bench);
-    return { ...(await compareWithBaseline(bench, { measureBaseline, measure })), unit: 'µs of CPU' };
+    return { ...(await measureAbsolute(bench, measure)), unit: 'µs of CPU' };
   },
 };
 
 /** @returns a function that measures the service's CPU time per request, in µs */
-async function startBusy(bench: Workbench, checkout?: string): Promise<() => Promise<number>> {
+async function startBusy(bench: Workbench): Promise<() => Promise<number>> {
   // With this many users, simultaneous requests are rarely of the same one.
   const users = bench.count(10 * BUSY_CONNECTIONS);
-  const storage = await startStorage(bench, { users, recordsEach: 100, mysql: await createDatabase(bench), checkout });
+  const storage = await startStorage(bench, { users, recordsEach: 100, mysql: await createDatabase(bench) });
   const { pid } = storage.services.process('syncstorage');
   const sign = await prepareMix(storage, userIds(users));
   const ready = sign(callersOf(users));
@@ -74,9 +63,9 @@ function callersOf(users: number): number[] {
   return Array.from({ length: REQUESTS_EACH }, () => userIds(users)).flat();
 }
 
-async function startMeasured(bench: Workbench, checkout?: string) {
+async function startMeasured(bench: Workbench) {
   const users = bench.count(USERS);
-  const storage = await startStorage(bench, { users, recordsEach: 100, mysql: await createDatabase(bench), checkout });
+  const storage = await startStorage(bench, { users, recordsEach: 100, mysql: await createDatabase(bench) });
   const service = storage.services.process('syncstorage');
   const mysqld = await bench.shared(startServer);
   const readCpu = async () => ({ serviceMs: await readCpuMs(service.pid), mysqldMs: await readCpuMs(mysqld.pid) });

@@ -23,6 +23,10 @@ const LAG_MS = 5000;
 const LAG_UTILIZATION = 0.9;
 const HEARTBEATS_PER_SECOND = 100;
 
+/**
+ * Beyond the verification, a request has a thread handoff, HTTP, a database read and five HMACs. That also limits
+ * `token.one-core` and `token.vs-library`.
+ */
 export const tokenBrowserId: Benchmark = {
   name: 'token.browserid',
   targetRatio: 0.5,
@@ -96,7 +100,12 @@ export const verifyVsLibrary: Benchmark = {
   },
 };
 
-/** Health check latency while the server runs at 90 % of its capacity. */
+/**
+ * Health check latency while the server runs at 90 % of its capacity.
+ *
+ * Profile on the Xeon host: the event loop's own p99 delay is 9.3 ms, half of the value. The server and two generators
+ * compete for two cores.
+ */
 export const tokenLoopLag: Benchmark = {
   name: 'token.loop-lag',
   targetRatio: 5,

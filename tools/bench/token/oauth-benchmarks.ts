@@ -13,6 +13,10 @@ import { openTokenEnvironment, type TokenServer } from './environment.ts';
 /** On two shared cores, V8 is still compiling the servers after ten seconds of load. */
 const WARM_UP_MS = 20_000;
 
+/**
+ * Profile on the EPYC host: the query takes 18 % of the thread's time, the signature check 15 % and the socket write 15
+ * %, and the baseline has them too. No function of ours takes more than about 2 %.
+ */
 export const tokenOAuth: Benchmark = {
   name: 'token.oauth',
   targetRatio: 0.8,
