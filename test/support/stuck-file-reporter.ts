@@ -1,6 +1,7 @@
 /**
  * A Jest reporter that fails the run if a file stops making progress. Jest's own timeout runs in the worker, so it
- * misses an endless loop, a synchronous child process that hangs, and a result that never arrives.
+ * misses an endless loop, a synchronous child process that hangs, and a result that never arrives. With `--runInBand`,
+ * an endless loop blocks this reporter too.
  */
 
 import type { ChildProcess } from 'node:child_process';

@@ -16,11 +16,23 @@ const USAGE = `Usage: .ci/run [--list | --json] [PART... | full | changed BASE]
 
 Installs system packages, runs npm ci, and then runs parts of CI.
 
-  PART...       the named parts. No name, or default, stands for: ${DEFAULT_PARTS.join(' ')}
-  full          all other parts: ${FULL_PARTS.join(' ')}
+  PART...       the named parts. No name, or default, stands for the default parts
+  full          all other parts
   changed BASE  the parts that the changes since BASE need, including uncommitted ones
   --list        only print the parts, one per line
-  --json        only print the parts, their timeouts and whether they need a large runner, as a job matrix`;
+  --json        only print the parts, their timeouts and whether they need a large runner, as a job matrix
+
+Default parts:
+${describeParts(DEFAULT_PARTS)}
+
+Other parts:
+${describeParts(FULL_PARTS)}`;
+
+/** @param {readonly Part[]} parts */
+function describeParts(parts) {
+  const width = Math.max(...ALL_PARTS.map(({ length }) => length));
+  return parts.map((part) => `  ${part.padEnd(width)}  ${PARTS[part].description}`).join('\n');
+}
 
 /**
  * @param {string} name

@@ -52,11 +52,15 @@ describe('the parts', () => {
     expect(listTests('tools/test.ts', 'system', 'interrupted/')).toEqual(['test/e2e/interrupted/mysql.system.test.ts']);
   });
 
-  test.each(ALL_PARTS)('%s runs npm scripts that exist, and is documented', (part) => {
+  test.each(ALL_PARTS)('%s runs npm scripts that exist', (part) => {
     const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
     expect(commandsOf(part)).not.toEqual([]);
     for (const [script] of commandsOf(part)) expect(Object.keys(scripts)).toContain(script);
-    expect(readFileSync('docs/development/testing.md', 'utf8')).toContain(`| \`${part}\` |`);
+  });
+
+  test('each have a description in .ci/run --help', () => {
+    const help = execFileSync(process.execPath, ['tools/ci/main.cjs', '--help'], { encoding: 'utf8' });
+    for (const part of ALL_PARTS) expect(help).toMatch(new RegExp(`^  ${part}  +\\S+ \\S`, 'm'));
   });
 
   test.each([
