@@ -30,6 +30,24 @@ export function backupCommand(): Command {
     });
 }
 
+const PLAN_HELP = `
+With --json, plan.groups has the count and the users of each group that is not
+empty. It names up to ten users of each group, or all with --dry-run.
+
+A user with Sync data is in one of these groups:
+  restored            Sync data comes from the backup
+  deletedAccount      not restored: the account was deleted since
+  deletedData         not restored: the user deleted the data since
+  earlierPassword     not restored: the password was reset since
+  newStorage          not restored: the user's storage was replaced since
+  emptyAtUpgrade      not restored: emptied under version 0.8.0 or earlier
+  joinedLater         present data stays: the backup has none
+  unfinishedInBackup  present data stays: the first sync was unfinished
+  unassigned          lost: no account uses the data after the restore
+
+A user can also be in presentStays, presentLost, newerPasswords, otherKeys,
+passwordSyncOn, historyKept and historyLost.`;
+
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
@@ -54,6 +72,7 @@ export function restoreCommand(): Command {
       "ask nothing: replace another server's users, and keep newer saved passwords only with --keep-passwords",
     )
     .addOption(jsonOption())
+    .addHelpText('after', PLAN_HELP)
     .action(async (file: string, options, command: Command) => {
       const { isDatabaseCopy, restoreCopy } = await import('../box/backup/restore/restore-copy.ts');
       if (isDatabaseCopy(file)) {

@@ -14,7 +14,9 @@ interface MigrateOptions {
 
 export function migrateCommand(): Command {
   return new Command('migrate')
-    .description("Runs a store's pending schema migrations. With SQLite, stop its dbwriter first.")
+    .description(
+      "Runs a store's pending schema migrations, without making a backup. With SQLite, stop its dbwriter first.",
+    )
     .addOption(new Option('--store <kind>', 'database type').choices(['sqlite', 'mysql']).makeOptionMandatory())
     .option('--file <path>', 'SQLite database file')
     .addOption(new Option('--mysql <file>', 'JSON file with the MySQL URL and login').conflicts('file'))

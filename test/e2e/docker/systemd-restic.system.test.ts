@@ -46,7 +46,7 @@ test('with systemd, the guide recovers a deleted account, and the restic recipe 
   const settings = await host.run(`cat ${UNIT} ${CADDYFILE}`);
 
   await host.run(`${AS_SERVICE_USER} picl-idp accounts delete ana@example.org --yes`);
-  const recover = codeBlocks('../reference/backup-rules.md', 'Recover deleted data')[1] ?? '';
+  const recover = codeBlocks('backups.md', 'Recover deleted data')[1] ?? '';
   await host.run(recover.replaceAll('FILE', 'picl-idp-manual.tar.gz'));
   await becomesHealthy();
   expect(await host.run(`${AS_SERVICE_USER} picl-idp accounts list`)).toMatch(/^ana@example\.org /m);

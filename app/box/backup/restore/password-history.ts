@@ -51,7 +51,8 @@ const VERSION_BYTES = `octet_length(payload) + ${RECORD_OVERHEAD_BYTES}`;
 const IS_KEYS = `name = 'crypto' AND id = 'keys' AND octet_length(payload) BETWEEN 1 AND ${KEYS_BYTES_MAX}`;
 /**
  * The records of a wiped collection become versions only as the cleaner removes them, so the rest of them do so here. If
- * an older release's cleaner has removed them, the history is complete only from the next start.
+ * an older release's cleaner has removed them, the history is complete only from the next start. Passwords that an
+ * upload was still replacing when the server crashed become no versions, unless the server has run since.
  */
 const COPY_VERSIONS = `
   INSERT INTO main.passwordHistorySettings SELECT * FROM present.passwordHistorySettings;

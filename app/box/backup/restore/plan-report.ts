@@ -178,7 +178,7 @@ function recoveryAdvice({ people }: Plan, store: AccountsStore): readonly string
   return [
     `To get data that is NOT restored, ${RECOVERY_TEXTS[store].how}.`,
     ...(has('earlierPassword') ? [RECOVERY_TEXTS[store].afterReset] : []),
-    'For the commands, see "Recover deleted data" in docs/reference/backup-rules.md.',
+    'For the commands, see "Recover deleted data" in docs/self-hosting/backups.md.',
   ];
 }
 

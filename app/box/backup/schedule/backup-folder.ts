@@ -1,7 +1,8 @@
 /**
  * Adds verified backups to the folder of `--backups`, and deletes the expired ones. An archive stays in a hidden work
  * folder until it has been verified, so every visible file is complete. The "history" is a file in the data folder that
- * lists the backups that this server has written.
+ * lists the backups that this server has written. The folder needs neither Unix modes nor file locks, so NTFS and exFAT
+ * work.
  */
 
 import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
