@@ -1,6 +1,9 @@
 /**
  * Detects that a database, its write-ahead log or the log's index is no longer the file that SQLite has open. SQLite
  * would keep committing to the old file, which the next start does not find.
+ *
+ * It compares inodes, so it misses a file that is overwritten in place. It also misses a replacement to which a FUSE file
+ * system gives the same inode number. mergerfs does so if it derives them from paths, or if files move behind the pool.
  */
 
 import { existsSync, rmSync, statSync } from 'node:fs';
@@ -12,7 +15,10 @@ import { followOpenLog } from './open-log.ts';
 import { checkpoint, clearPath, type Rescue, saveCopy } from './rescue.ts';
 import { describePendingCopy, findPendingCopy } from './rescued-copies.ts';
 
-/** An idle service must notice too, because a crash would lose the commits in a deleted log. */
+/**
+ * An idle service must notice too, because a crash would lose the commits in a deleted log. If the process is killed
+ * before it notices a replaced database, the next start applies the old log to the replacement.
+ */
 const CHECK_EVERY_MS = 1000;
 const STAT_OPTIONS = { bigint: true, throwIfNoEntry: false } as const;
 
