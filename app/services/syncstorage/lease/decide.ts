@@ -1,6 +1,11 @@
 /**
- * The rules of the lease, which lets one device at a time fill an empty storage. docs/design/first-sync.md describes
- * the behavior of Firefox that each rule depends on. Times are in hundredths of a second.
+ * The rules of the lease, which lets one device at a time fill an empty storage. Times are in hundredths of a second.
+ *
+ * Desktop Firefox wipes the storage, stores a `meta/global` without engines, deletes and uploads each collection, and
+ * then adds the list of engines. The token that stores the unfinished record gets the lease. A phone takes none, because
+ * its first record lists all engines. Firefox never downloads its own unfinished record again, so a former holder would
+ * continue its sync and delete its successor's upload. A device is known only by its token, which Firefox renews after
+ * 48 minutes. These rules follow the sources of Firefox 153 and of the phones' Sync library.
  */
 
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../platform/durations.ts';
@@ -35,7 +40,7 @@ interface FormerHolder extends Pick<Holder, 'tokenId' | 'hasKeys'> {
   readonly replacedAt: number;
 }
 
-/** Stored as JSON, which instances of two releases must be able to share. */
+/** Stored as JSON, which instances of two releases must be able to share. `store move` copies no leases. */
 export interface Lease {
   /** Stays after the lease has expired, until the first sync is finished or taken over. */
   readonly holder?: Holder | undefined;
@@ -204,7 +209,10 @@ function findFormerHolder({ lease, tokenId }: Situation): FormerHolder | undefin
   return lease.formerHolders.find((former) => former.tokenId === tokenId);
 }
 
-/** Firefox also deletes an unlisted collection when the user turns its type on, and a 503 would undo that choice. */
+/**
+ * Firefox also deletes an unlisted collection when the user turns its type on, and a 503 would undo that choice. Turning
+ * a type off can still get one 503 after a takeover. The next sync succeeds, but reverts any choice made in between.
+ */
 function deletesSuccessorsData(operation: Operation, { stored }: Situation): boolean {
   if (operation.kind !== 'delete-collection') return operation.kind === 'wipe';
   return stored?.engines?.includes(operation.collection) ?? true;

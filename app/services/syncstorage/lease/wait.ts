@@ -1,6 +1,6 @@
 /**
  * Delays a device's `info/collections` until another device's first sync has ended. After a 503, Firefox would not sync
- * again for up to an hour.
+ * again for 10 to 60 minutes, and for longer after repeated errors. A new profile pauses for the full hour.
  */
 
 import { type Clock, poll, systemClock } from '../../../platform/concurrency/waiting.ts';
@@ -12,7 +12,8 @@ import { IDLE_MS_MAX } from './decide.ts';
 
 /**
  * Outlasts an idle lease, such as the one that a restarted Firefox held with its previous token. It must stay below the
- * 60 s after which nginx, load balancers and this server's own sockets time out.
+ * 60 s after which nginx, load balancers and this server's own sockets time out. The phones' Sync library has
+ * also waited 60 s since version 152. Older ones time out after 7 to 10 s, which fails that sync.
  */
 export const LEASE_WAIT_MS = IDLE_MS_MAX;
 /** Polling also notices a lease that has expired, or that another instance has ended. */
