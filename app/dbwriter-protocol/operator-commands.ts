@@ -10,6 +10,8 @@ export const ACCOUNT_PAGE_SIZE_MAX = 100;
 const accountSummary = z.object({
   uid,
   email,
+  /** Where the account's email goes, if not to its address: after a restore, or after `accounts reclaim`. */
+  mailbox: email.optional(),
   /**
    * `locked`: by an operator. `locked-out`: after too many wrong passwords. `damaged`: the keyring cannot decrypt the
    * account, and the next two fields are false.
@@ -75,10 +77,11 @@ export const operatorCommands = {
   },
   operatorResetLink: { input, outcome: z.discriminatedUnion('outcome', [link, unknownAccount, locked]) },
   /** Issues the code with which the user changes their address to `email`. */
-  operatorChangeEmail: {
+  operatorIssueEmailCode: {
     input: z.strictObject({ account: email, email }),
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('code', { uid, code: z.string(), expiresAt: z.int() }),
+      /** Unlike an invitation's `email-taken`, this is about another account than the named one. */
       outcomeSchema('address-taken', {}),
       /** The account is unverified, or has no password that works. */
       outcomeSchema('not-active', {}),
@@ -93,6 +96,11 @@ export const operatorCommands = {
     outcome: z.discriminatedUnion('outcome', [changed, unchanged, unknownAccount, outcomeSchema('contested', {})]),
   },
   operatorSignOut: revocation,
+  /** Revokes the password and all credentials, and sends the account's email to `email`. */
+  operatorReclaim: {
+    input: z.strictObject({ account: email, email }),
+    outcome: z.discriminatedUnion('outcome', [...revocation.outcome.options, outcomeSchema('not-supported', {})]),
+  },
   operatorLock: revocation,
   operatorUnlock: change,
   operatorRemoveSecondFactor: change,

@@ -38,7 +38,7 @@ export interface Pairings {
 
 export type Mail = {
   readonly to: string;
-  /** The address with which the user signs in. It differs from `to` only after a restore. @default `to` */
+  /** The address with which the user signs in. It differs from `to` if the security record has another mailbox. @default `to` */
   readonly accountEmail?: string;
   readonly context: MailContext;
   /** The store could not tell whether the change that this email reports was applied. */

@@ -48,7 +48,7 @@ export function registerAccountRoutes(api: FastifyInstance, { writer, quotaBytes
   const issueEmailCode = async (request: FastifyRequest, { account, email }: { account: string; email: string }) => {
     checkEmailAddress(email);
     const change = { request, command: 'change-email', uid: account };
-    const result = await logChange(log, change, () => writer.operatorChangeEmail({ account, email }));
+    const result = await logChange(log, change, () => writer.operatorIssueEmailCode({ account, email }));
     if (result.outcome !== 'code') throw new AdminError(409, describeFailure(result, referToButton) ?? result.outcome);
     const code = { text: result.code, instructions: describeEmailCode(email), expiresAt: result.expiresAt };
     return { message: 'the code is ready', code };

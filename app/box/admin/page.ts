@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { sha256 } from '../../platform/crypto/hmac.ts';
 import { pathPrefixOf } from '../../platform/http/path-prefix.ts';
 import { escapeHtml } from '../../platform/text/escape-html.ts';
+import { showPasswordButton } from '../../services/webhead/pages/fields.ts';
 import { documentHtml } from '../../services/webhead/pages/html.ts';
 import { adminUrlOf } from './token-file.ts';
 
@@ -35,7 +36,8 @@ const SIGN_IN = `<section id="setup" hidden>
 </div>
 <form id="sign-in">
 <input name="username" autocomplete="username" value="picl-idp admin" hidden>
-<label>Admin token<input name="token" type="password" autocomplete="current-password" required></label>
+<label>Admin token<input name="token" type="password" autocomplete="current-password" spellcheck="false" required></label>
+${showPasswordButton({ showPassword: 'Show token', hidePassword: 'Hide token' }, ['token'])}
 <button type="submit">Sign in</button>
 </form>
 <p class="other">Until the first sign-in, each start of the server prints a link to a new token. If the token is lost, run <code>picl-idp admin reset-token</code>.</p>

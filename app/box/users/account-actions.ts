@@ -26,6 +26,9 @@ const SUCCESSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     unchanged: 'was not locked. A client that sent three wrong passwords must still wait 15 minutes',
   },
   'remove-second-factor': { changed: 'two-step authentication is off', unchanged: 'has no second factor' },
+  reclaim: {
+    changed: 'the password and all credentials are revoked. Give the owner a reset link; they then change the address',
+  },
   delete: { changed: 'deleted' },
 };
 
@@ -38,7 +41,10 @@ export async function sendAccountAction(writer: OperatorWriter, name: AccountAct
 export async function readResetWarning(writer: OperatorWriter, account: string): Promise<string | undefined> {
   const shown = await writer.operatorShow({ account });
   if (shown.outcome !== 'found' || ['invited', 'damaged'].includes(shown.account.state)) return undefined;
-  return describeResetEffect(shown.account.recoveryKey);
+  const { mailbox, recoveryKey } = shown.account;
+  const effect = describeResetEffect(recoveryKey);
+  if (mailbox === undefined) return effect;
+  return `This account belongs to ${escapeForTerminal(mailbox)}, who has not changed its address yet. Give the link to nobody else. ${effect}`;
 }
 
 /** What the user does with the code of `change-email`. */

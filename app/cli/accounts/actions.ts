@@ -25,7 +25,7 @@ interface ActionOptions extends TargetOptions {
 /** `account` is an email address or a uid. */
 type Action =
   | { readonly name: AccountActionName | 'show'; readonly account: string }
-  | { readonly name: 'change-email'; readonly account: string; readonly email: string };
+  | { readonly name: 'change-email' | 'reclaim'; readonly account: string; readonly email: string };
 
 /** @returns the exit code. An account that is already in the requested state counts as a success. */
 export async function runAction(action: Action, options: ActionOptions, output: Output): Promise<number> {
@@ -57,7 +57,8 @@ export async function runAction(action: Action, options: ActionOptions, output: 
 
 async function send(writer: OperatorWriter, action: Action, { yes }: ActionOptions) {
   const { name, account } = action;
-  if (name === 'change-email') return writer.operatorChangeEmail({ account, email: action.email });
+  if (name === 'change-email') return writer.operatorIssueEmailCode({ account, email: action.email });
+  if (name === 'reclaim') return writer.operatorReclaim({ account, email: action.email });
   if (name === 'show') return writer.operatorShow({ account });
   if (name !== 'delete' || yes === true) return sendAccountAction(writer, name, account);
   const shown = await writer.operatorShow({ account });

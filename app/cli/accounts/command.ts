@@ -20,6 +20,14 @@ const DESCRIPTIONS = {
   delete: 'Deletes an account and its Sync data, after asking for confirmation.',
 } as const;
 
+/** The subcommands that also take an address. */
+const ADDRESS_DESCRIPTIONS = {
+  'change-email':
+    "Prints a code with which the user changes their address without the old mailbox. Check the user's identity first.",
+  reclaim:
+    "Takes back an account that an attacker has moved: revokes its password, and sends its email to the owner. Without the recovery key, the owner's reset then loses the Sync data on the server.",
+} as const;
+
 export function accountsCommand(): Command {
   const accounts = new Command('accounts').description('Lists, invites, locks and deletes user accounts.');
   const add = (name: string, description: string) => {
@@ -40,16 +48,14 @@ export function accountsCommand(): Command {
       .action(action(name));
     if (name === 'delete') command.option('--yes', 'do not ask', false);
   }
-  add(
-    'change-email',
-    "Prints a code with which the user changes their address without the old mailbox. Check the user's identity first, and the new address, which is not verified.",
-  )
-    .argument('<account>', 'email address or uid', parseAccount)
-    .argument('<address>', 'new email address', parseAddress)
-    .action(async (account: string, email: string, options) => {
-      const { runAction } = await import('./actions.ts');
-      process.exitCode = await runAction({ name: 'change-email', account, email }, options, console);
-    });
+  for (const name of Object.keys(ADDRESS_DESCRIPTIONS) as (keyof typeof ADDRESS_DESCRIPTIONS)[])
+    add(name, ADDRESS_DESCRIPTIONS[name])
+      .argument('<account>', 'email address or uid', parseAccount)
+      .argument('<address>', "the owner's email address, which is not verified", parseAddress)
+      .action(async (account: string, email: string, options) => {
+        const { runAction } = await import('./actions.ts');
+        process.exitCode = await runAction({ name, account, email }, options, console);
+      });
   return accounts;
 }
 

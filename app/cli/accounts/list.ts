@@ -54,7 +54,9 @@ export async function listAccounts(options: ListOptions, output: Output): Promis
 }
 
 export function formatAccount(account: AccountSummary): string {
-  return alignedLines(Object.entries(FIELDS).map(([name, format]) => [name, format(account)])).join('\n');
+  const rows = Object.entries(FIELDS).map(([name, format]) => [name, format(account)]);
+  if (account.mailbox !== undefined) rows.push(['email goes to', escapeForTerminal(account.mailbox)]);
+  return alignedLines(rows).join('\n');
 }
 
 export function formatTime(ms: number): string {

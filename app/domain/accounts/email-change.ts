@@ -9,20 +9,20 @@ import type { RandomBytes } from './sealing.ts';
 
 /** 80 bits, which are 16 characters. */
 const CODE_BYTES = 10;
-const TRIES = 5;
+const ATTEMPTS_MAX = 5;
 /** The operator has to reach the user by other means than email. */
 const LIFETIME_MS = { user: HOUR_MS, operator: DAY_MS } as const;
 
-export type EmailChangeIssuer = keyof typeof LIFETIME_MS;
+type EmailChangeIssuer = keyof typeof LIFETIME_MS;
 
-export interface PendingEmail {
+interface PendingEmail {
   readonly email: string;
   /** SHA-256 of each code. The user must enter all of them. */
   readonly codeHashes: readonly Hex[];
   /** The account's generation at the request. A new password, a reset, a lock or a completed change raises it. */
   readonly generation: number;
   readonly expiresAt: number;
-  readonly triesLeft: number;
+  readonly attemptsLeft: number;
 }
 
 /** The latest request of each issuer. They are separate, so that asking for emails does not void the operator's code. */
@@ -45,7 +45,13 @@ export function newPendingEmail(
   issuer: EmailChangeIssuer,
   { email, codes, generation, now }: EmailCodes,
 ): PendingEmail {
-  return { email, codeHashes: codes.map(hashCode), generation, expiresAt: now + LIFETIME_MS[issuer], triesLeft: TRIES };
+  return {
+    email,
+    codeHashes: codes.map(hashCode),
+    generation,
+    expiresAt: now + LIFETIME_MS[issuer],
+    attemptsLeft: ATTEMPTS_MAX,
+  };
 }
 
 /** Returns the request that the codes confirm. They may come in any order. */
@@ -60,12 +66,12 @@ export function findConfirmed(pendingEmails: PendingEmails, attempt: EmailCodes)
 export function countWrongAttempt(pendingEmails: PendingEmails, attempt: EmailCodes): PendingEmails | undefined {
   const counted = Object.entries(pendingEmails)
     .filter(([, pending]) => isOpenTo(pending, attempt))
-    .map(([issuer, pending]) => [issuer, { ...pending, triesLeft: pending.triesLeft - 1 }]);
+    .map(([issuer, pending]) => [issuer, { ...pending, attemptsLeft: pending.attemptsLeft - 1 }]);
   return counted.length === 0 ? undefined : { ...pendingEmails, ...Object.fromEntries(counted) };
 }
 
 function isOpenTo(pending: PendingEmail, { email, generation, now }: EmailCodes): boolean {
-  const isLive = pending.generation === generation && now < pending.expiresAt && pending.triesLeft > 0;
+  const isLive = pending.generation === generation && now < pending.expiresAt && pending.attemptsLeft > 0;
   return isLive && normalizeEmail(pending.email) === normalizeEmail(email);
 }
 

@@ -24,7 +24,7 @@ export interface Security {
   readonly minGeneration?: number | undefined;
   readonly pendingEmails?: PendingEmails | undefined;
   /**
-   * The address of the last change, which gets the account's email. A restore can take the account back to an earlier
+   * The address of the last change or of an operator's `reclaim`, which gets the account's email. A restore can take the account back to an earlier
    * address, whose owner must not be able to reset the password. Its journal reapplies this record.
    */
   readonly mailbox?: string | undefined;
@@ -75,6 +75,11 @@ export function securityVersion(sealed: string | undefined): number {
  */
 export function usableRecoveryKey({ recoveryKey }: Security, account: SecuredAccount): RecoveryKey | undefined {
   return recoveryKey !== undefined && recoveryKey.keysChangedAt >= account.keysChangedAt ? recoveryKey : undefined;
+}
+
+/** The address to which the account's email goes. */
+export function mailboxOf({ mailbox }: Security, account: { readonly email: string }): string {
+  return mailbox ?? account.email;
 }
 
 /** Whether the recovery key has set the current password. It then works only until that password is first used. */

@@ -8,7 +8,9 @@ import { appendEvents } from './events.ts';
 import type { Tables } from './schema.ts';
 import { runTransaction, withStoreErrors } from './unavailable.ts';
 
-export function createEmailChange(context: SqlStoreContext): Pick<AccountStore, 'canChangeEmail' | 'changeEmail'> {
+export function createEmailChangeOperations(
+  context: SqlStoreContext,
+): Pick<AccountStore, 'canChangeEmail' | 'changeEmail'> {
   const { connection } = context;
   return {
     canChangeEmail: async () => true,

@@ -10,7 +10,7 @@ import { createUserOperations } from './assignments/user-operations.ts';
 import { createDeviceCommandOperations } from './device-command-operations.ts';
 import { createDeviceOperations } from './device-operations.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
-import { createEmailChange } from './email-change.ts';
+import { createEmailChangeOperations } from './email-change.ts';
 import { readEvents, takeFeed } from './events.ts';
 import { createLimitOperations } from './limit-operations.ts';
 import { createMailOperations } from './mail-operations.ts';
@@ -28,7 +28,7 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     ...createAssignmentReader(connection),
     ...createSqlReader(connection),
     ...createAccountOperations(context),
-    ...createEmailChange(context),
+    ...createEmailChangeOperations(context),
     ...createTokenOperations(context),
     ...createDeviceOperations(context),
     ...createDeviceCommandOperations(context),

@@ -126,6 +126,13 @@ test("the operator's code moves an account to an address that may not sign up, a
   for (const hidden of [stdout.trim(), 'hal@']) expect(box.logs()).not.toContain(hidden);
 });
 
+test('a reclaimed account shows its owner, and warns before a reset link', async () => {
+  await client().createAccount({ email: 'ivo@example.com', password: 'a password', preVerified: true });
+  expect((await accounts('reclaim', 'ivo@example.com', 'owner@example.net')).stdout).toContain('are revoked');
+  expect((await accounts('show', 'ivo@example.com')).stdout).toMatch(/^email goes to +owner@example.net$/m);
+  expect((await accounts('reset-link', 'ivo@example.com')).stderr).toContain('belongs to owner@example.net');
+});
+
 test('a password change needs the old password, even with a session', async () => {
   const email = 'gil@example.com';
   const { sessionToken } = await client().createAccount({ email, password: 'a password', preVerified: true });

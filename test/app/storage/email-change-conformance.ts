@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { normalizeEmail } from '../../../app/domain/accounts/email-address.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../app/platform/durations.ts';
+import { signOutOthers } from '../../../app/services/dbwriter/commands/sign-out.ts';
 import { toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { replayEntry } from '../../../app/storage/journal/replay.ts';
 import type { Store } from '../../../app/storage/open.ts';
@@ -17,7 +18,7 @@ import {
   unusedAddress,
 } from '../../support/email-codes.ts';
 import { errnoOf, plainUser, secure } from '../../support/secured-user.ts';
-import { signUp } from '../../support/signed-in-clients.ts';
+import { signUp, storedIdOf } from '../../support/signed-in-clients.ts';
 import { CONTEXT, type StoreBacking } from '../../support/store-fixture.ts';
 import { accountOf } from './records.ts';
 
@@ -42,7 +43,7 @@ export function describeEmailChange(name: string, open: () => Promise<StoreBacki
       (await client.login({ email, password })).sessionToken;
     const lastMail = async () => (await sentMails(service)).at(-1);
     const operatorCode = async (account: string, email: string) => {
-      const issued = await operatorOf(service).operatorChangeEmail({ account, email });
+      const issued = await operatorOf(service).operatorIssueEmailCode({ account, email });
       if (issued.outcome !== 'code') throw new Error(issued.outcome);
       return issued.code;
     };
@@ -128,6 +129,35 @@ export function describeEmailChange(name: string, open: () => Promise<StoreBacki
       expect(await client.devices(ana.owner)).toMatchObject([{ id }]);
       await must('/v1/account/devices', undefined, `Bearer ${refreshToken}`);
       expect(await errnoOf(client.sessionStatus(revoked))).toBe(110);
+    });
+
+    test('does not keep a concurrent "sign out everywhere else" from revoking the other sessions', async () => {
+      const other = await ana.login();
+      const { token, account } = (await service.fixture.store.sessionWithAccount(storedIdOf(ana.owner), CONTEXT)) ?? {};
+      if (token === undefined || account === undefined) throw new Error('no session');
+      await changeAddress(service, ana);
+      await signOutOthers(service.fixture.context, { token, account });
+      expect([await errnoOf(client.sessionStatus(other)), await errnoOf(client.sessionStatus(ana.owner))]).toEqual([
+        110,
+        'ok',
+      ]);
+    });
+
+    test('queues a notice for each earlier mailbox, if a second change follows while email is down', async () => {
+      const { transport, store, queue } = service.fixture;
+      transport.gone = true;
+      let { email } = ana;
+      for (const newEmail of ['b@example.net', 'c@example.net']) {
+        const codes = [await operatorCode(email, newEmail)];
+        await client.changeEmail({ email, password: 'first', sessionToken: ana.owner, newEmail, codes });
+        email = newEmail;
+      }
+      await sentMails(service);
+      transport.gone = false;
+      const waiting = await store.waitingMails(Math.floor(ana.clock.now / MINUTE_MS), { after: '', limit: 10 });
+      await Promise.all(waiting.map(queue.tryAgain));
+      const removals = (await sentMails(service)).filter(({ kind }) => kind === 'email-removed');
+      expect(removals.map(({ to }) => to).sort()).toEqual([ana.email, 'b@example.net'].sort());
     });
 
     test('gives an address to exactly one of two racing accounts', async () => {
@@ -250,17 +280,28 @@ export function describeEmailChange(name: string, open: () => Promise<StoreBacki
         await expectWrongCode({ ...change, sessionToken: await ana.login() });
       });
 
-      test("with a session that is old, or has not passed the second factor, or with the operator's code alone", async () => {
-        const withoutCode = await ana.login();
-        const change = await requestChange(service, ana);
+      test("with the operator's code and a session that has not passed the second factor", async () => {
+        const sessionToken = await ana.login();
         await secure(ana);
-        const codes = [await operatorCode(ana.email, change.newEmail)];
-        expect(await errnoOf(client.changeEmail({ ...change, codes, sessionToken: withoutCode }))).toBe(138);
-        expect(await errnoOf(client.sendEmailCodes(withoutCode, change.newEmail))).toBe(138);
-        expect(await errnoOf(client.changeEmail({ ...change, codes, password: 'wrong' }))).toBe(103);
-        ana.clock.now += 11 * MINUTE_MS;
-        expect(await errnoOf(client.changeEmail({ ...change, codes }))).toBe(164);
+        const newEmail = unusedAddress();
+        const codes = [await operatorCode(ana.email, newEmail)];
+        expect(await errnoOf(client.changeEmail({ ...ana.credentials, sessionToken, newEmail, codes }))).toBe(138);
+        expect(await errnoOf(client.sendEmailCodes(sessionToken, newEmail))).toBe(138);
+      });
+
+      test('with a wrong password', async () => {
+        expect(await errnoOf(client.changeEmail({ ...(await requestChange(service, ana)), password: 'no' }))).toBe(103);
+      });
+
+      test('with a sign-in from more than ten minutes ago', async () => {
+        const change = await requestChange(service, ana);
+        ana.clock.now += 10 * MINUTE_MS + 1;
+        expect(await errnoOf(client.changeEmail(change))).toBe(164);
         expect(await errnoOf(client.sendEmailCodes(ana.owner, change.newEmail))).toBe(164);
+      });
+
+      test('for an address with a pasted quote', async () => {
+        expect(await errnoOf(client.sendEmailCodes(ana.owner, '“ana@example.net'))).toBe(107);
       });
     });
 
@@ -304,7 +345,6 @@ export function describeEmailChange(name: string, open: () => Promise<StoreBacki
       test("the sign-up policy applies, but not to the operator's code, which a user's request does not void", async () => {
         Object.assign(service.fixture.context, { signUpAllowlist: ['@example.net'] });
         expect(await errnoOf(client.sendEmailCodes(ana.owner, bo.email))).toBe(1100);
-        expect(await errnoOf(client.sendEmailCodes(ana.owner, '“ana@example.net'))).toBe(107);
         const codes = [await operatorCode(ana.account.uid, 'ana@example.com')];
         const change = await requestChange(service, ana);
         await client.changeEmail({ ...change, newEmail: 'ana@example.com', codes });
@@ -315,7 +355,7 @@ export function describeEmailChange(name: string, open: () => Promise<StoreBacki
     test('gets no code from the operator for an account that could not finish it', async () => {
       const operator = operatorOf(service);
       const outcomeFor = async (account: string, email = unusedAddress()) =>
-        (await operator.operatorChangeEmail({ account, email })).outcome;
+        (await operator.operatorIssueEmailCode({ account, email })).outcome;
       await operator.operatorInvite({ email: 'invited@example.org' });
       await client.createAccount({ email: 'unverified@example.org', password: 'first' });
       await operator.operatorLock({ account: bo.email });
@@ -326,6 +366,31 @@ export function describeEmailChange(name: string, open: () => Promise<StoreBacki
         await outcomeFor(bo.email),
         await outcomeFor(ana.email, bo.email),
       ]).toEqual(['unknown-account', 'not-active', 'not-active', 'locked', 'address-taken']);
+    });
+
+    test('by an attacker is undone by a reclaim, after which neither the password nor the mailbox helps them', async () => {
+      const stolen = await changeAddress(service, ana);
+      const { passwordForgotToken: heldToken } = await client.sendForgotCode(stolen);
+      const heldCode = await lastCode(service);
+      const operator = operatorOf(service);
+      const reclaimed = await operator.operatorReclaim({ account: ana.account.uid, email: ana.email });
+      expect(reclaimed).toEqual({ outcome: 'changed' });
+      expect([
+        await signInError(stolen),
+        await errnoOf(client.sessionStatus(ana.owner)),
+        await errnoOf(client.startReset(heldToken, heldCode)),
+      ]).toEqual([126, 110, 110]);
+      const shown = await operator.operatorShow({ account: stolen });
+      expect(shown).toMatchObject({ account: { state: 'must-reset', mailbox: ana.email } });
+
+      (await sentMails(service)).length = 0;
+      const { passwordForgotToken } = await client.sendForgotCode(stolen);
+      const reset = await client.startReset(passwordForgotToken, await lastCode(service));
+      await client.resetAccount({ ...reset, email: stolen, newPassword: 'second' });
+      const owner = await freshSession(stolen, 'second');
+      await changeAddress(service, { client, email: stolen, password: 'second', owner }, ana.email);
+      expect((await client.login({ email: ana.email, password: 'second' })).uid).toBe(ana.account.uid);
+      expect((await sentMails(service)).filter(({ to }) => to !== ana.email)).toEqual([]);
     });
 
     test('sends unlock codes to the new mailbox', async () => {

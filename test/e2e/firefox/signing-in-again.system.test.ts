@@ -16,7 +16,7 @@ const FIREFOX_ID = '5882386c6d801776';
 declare const Services: { prefs: { setStringPref(name: string, value: string): void } };
 
 (hasFirefox() ? test : test.skip)(
-  'after each kind of sign-out, and while its old device still exists',
+  'a desktop is listed once and receives a tab after each kind of sign-out, and while its old device still exists',
   async () => {
     await using cleanup = new AsyncDisposableStack();
     const root = tempDir();
@@ -52,9 +52,9 @@ declare const Services: { prefs: { setStringPref(name: string, value: string): v
       await page.goto(`${box.accountsUrl}/?${new URLSearchParams(query)}`);
       return page;
     };
-    const signInAgain = async (firefox: TestFirefox, { notices }: { notices: boolean }) => {
-      if (notices) expect(await firefox.checkSession()).toBe(false);
-      const page = await (notices ? firefox.openSignIn() : openWhileSignedIn(firefox));
+    const signInAgain = async (firefox: TestFirefox, { isSignedOut }: { isSignedOut: boolean }) => {
+      if (isSignedOut) expect(await firefox.checkSession()).toBe(false);
+      const page = await (isSignedOut ? firefox.openSignIn() : openWhileSignedIn(firefox));
       await submitForm(page, 'sign-in', ana);
       await page.locator('#status::-p-text(Firefox is signed in)').wait();
       await page.close();
@@ -87,7 +87,7 @@ declare const Services: { prefs: { setStringPref(name: string, value: string): v
 
     for (const [cause, signOut] of Object.entries(signOuts)) {
       await signOut();
-      for (const firefox of [desk, laptop]) await signInAgain(firefox, { notices: !cause.startsWith('nothing') });
+      for (const firefox of [desk, laptop]) await signInAgain(firefox, { isSignedOut: !cause.startsWith('nothing') });
       const names = (await withSession(client.devices)).map(({ name }) => name);
       expect([cause, names.sort()]).toEqual([cause, ['Desk', 'Laptop']]);
       await deliverTab(desk, laptop, `${box.mailUrl}/?${new URLSearchParams({ cause })}`);

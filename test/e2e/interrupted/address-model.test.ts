@@ -46,7 +46,7 @@ test('each user can always sign in, and keeps their key unless they reset', asyn
     'emailed codes': async ({ email, password }: User, wanted: Credentials, owner: string) =>
       client.changeEmail(await requestChange(service, { client, email, password, owner }, wanted.email)),
     "operator's code": async ({ uid, email, password }: User, wanted: Credentials, sessionToken: string) => {
-      const issued = await operatorOf(service).operatorChangeEmail({ account: uid, email: wanted.email });
+      const issued = await operatorOf(service).operatorIssueEmailCode({ account: uid, email: wanted.email });
       const code = issued.outcome === 'code' ? issued.code : 'none';
       await client.changeEmail({ email, password, sessionToken, newEmail: wanted.email, codes: [code] });
     },
@@ -108,5 +108,8 @@ test('each user can always sign in, and keeps their key unless they reset', asyn
   } finally {
     await service.close();
   }
-  if (SEED === 1) expect(seen.size).toBe(7);
+  // The default seed must reach every case.
+  const cases = ['done applied', 'unknown applied', 'unknown not applied'];
+  const expected = [...cases.flatMap((name) => [`address ${name}`, `password ${name}`]), 'address refused not applied'];
+  if (SEED === 1) expect([...seen].sort()).toEqual(expected.sort());
 }, 60_000);

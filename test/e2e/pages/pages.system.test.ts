@@ -192,7 +192,7 @@ const PRESS_MS_MAX = 5000;
       await page.locator('#clients').waitFor();
       expect(await page.locator('#clients strong').allTextContents()).toEqual(['My laptop', 'Chrome on Linux']);
       await page.getByRole('button', { name: 'Sign out: My laptop, node · Last active' }).click();
-      await status('That device or app is signed out. A signed-out device can still sync for up to seven hours');
+      await status('That device or app is signed out. A signed-out device can still sync for some hours');
       await expect(client().sessionStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
       expect(await page.getByRole('listitem').allTextContents()).toEqual(['Chrome on LinuxThis device']);
       const other = await pages.context.newPage();

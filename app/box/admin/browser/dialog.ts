@@ -73,15 +73,20 @@ function createNoteEditor(user: DialogUser, { text, save }: EditableNote): HTMLE
 export async function showResult(name: string, action: Promise<ActionResult>): Promise<string> {
   const changesBefore = changes;
   const { message, link, code } = await withName(name, action);
-  const secretKind = (link && 'link') ?? (code && 'code');
-  if (changes !== changesBefore)
-    return secretKind === undefined
-      ? message
-      : `${name}: the ${secretKind} arrived too late to be shown. Create another.`;
-  if (link !== undefined) showLink(name, link);
-  else if (code !== undefined) showCode(name, code);
-  else show(name);
-  return secretKind === undefined ? message : '';
+  const tooLate = (secret: string) => `${name}: the ${secret} arrived too late to be shown. Create another.`;
+  const isLate = changes !== changesBefore;
+  if (link !== undefined) {
+    if (isLate) return tooLate('link');
+    showLink(name, link);
+    return '';
+  }
+  if (code !== undefined) {
+    if (isLate) return tooLate('code');
+    showCode(name, code);
+    return '';
+  }
+  if (!isLate) show(name);
+  return message;
 }
 
 function showCode(name: string, { text, instructions, expiresAt }: NonNullable<ActionResult['code']>): void {

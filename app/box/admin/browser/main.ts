@@ -1,6 +1,7 @@
 /** The admin page's script: revealing the token, signing in and out, and loading the sections. */
 
 import { element, field, onPress, onSubmit, runAction } from '../../../services/webhead/pages/browser/form.ts';
+import { runShowPassword } from '../../../services/webhead/pages/browser/show-password.ts';
 import { setUpAccounts } from './accounts.ts';
 import { call, endSession, hasSession, startSession, whenSessionEnds } from './client.ts';
 import { closeDialog } from './dialog.ts';
@@ -11,6 +12,7 @@ import { setUpSyncUsers } from './sync-users.ts';
 const VIEWS = ['insecure', 'setup', 'signing-in', 'signed-in'] as const;
 
 const loadUsers = document.body.dataset['localAccounts'] === 'true' ? setUpAccounts() : setUpSyncUsers();
+runShowPassword();
 /** From the setup link. */
 let code = '';
 

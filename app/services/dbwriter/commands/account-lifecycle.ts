@@ -25,8 +25,8 @@ import {
 } from './account-secrets.ts';
 import { type CommandContext, CommandRefused } from './context.ts';
 import { tryPutDevice } from './devices.ts';
-import { tryQueueEmail, withNotices } from './emails.ts';
 import { issueSession } from './new-tokens.ts';
+import { tryQueueEmail, withNotices } from './queue-mail.ts';
 import { authorizePasswordAction } from './security-record.ts';
 
 const KEY_BYTES = 32;

@@ -15,7 +15,7 @@ import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
 import type { TooManyGuesses } from '../limits/password-limits.ts';
 import { type CommandContext, CommandRefused } from './context.ts';
-import { tryQueueEmail } from './emails.ts';
+import { tryQueueEmail } from './queue-mail.ts';
 import { rememberSpelling, spellingToTry } from './spellings.ts';
 
 export interface AccountSecrets {

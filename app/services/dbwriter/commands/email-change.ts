@@ -7,7 +7,7 @@
 import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { countWrongAttempt, findConfirmed } from '../../../domain/accounts/email-change.ts';
-import { needsCode, openSecurity, type Security, sealSecurity } from '../../../domain/accounts/security.ts';
+import { mailboxOf, needsCode, openSecurity, type Security, sealSecurity } from '../../../domain/accounts/security.ts';
 import type { Mail } from '../../../mail/mail.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
@@ -15,10 +15,10 @@ import { parentTokenId } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { signOutEvent } from './account-events.ts';
 import type { CommandContext } from './context.ts';
-import { findAddressHolder } from './email-codes.ts';
-import { notifyOfWrite, tryQueueAsAddressed } from './emails.ts';
+import { findAddressClaim } from './email-codes.ts';
 import { nextPassword, wrapAgain } from './password-set.ts';
 import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
+import { notifyOfWrite, tryQueueAsAddressed } from './queue-mail.ts';
 import { isRecentSignIn, securityEvent } from './security-record.ts';
 
 /** Attempts when the security record changes concurrently, as in a burst of wrong codes. */
@@ -52,11 +52,12 @@ async function tryChangeEmail(context: CommandContext, input: Input): Promise<Ou
 
   const { uid, generation, sealedSecurity: seen } = account;
   const { pendingEmails = {} } = security;
+  // Without a security record, no code was issued.
   if (seen === undefined) return { outcome: 'wrong-code' };
   const attempt = { email, codes, generation, now: now() };
   const confirmed = findConfirmed(pendingEmails, attempt);
   if (confirmed !== undefined)
-    return storeChange(context, input, { account, seen, security, mailbox: confirmed.email });
+    return storeChange(context, input, { account, seen, security, newMailbox: confirmed.email });
 
   const counted = countWrongAttempt(pendingEmails, attempt);
   if (counted === undefined) return { outcome: 'wrong-code' };
@@ -73,7 +74,7 @@ interface ConfirmedChange {
   readonly seen: string;
   readonly security: Security;
   /** The new address as it was confirmed. The one that salts the password may differ in case. */
-  readonly mailbox: string;
+  readonly newMailbox: string;
 }
 
 async function storeChange(
@@ -81,15 +82,15 @@ async function storeChange(
   input: Input,
   change: ConfirmedChange,
 ): Promise<Outcome | 'conflict'> {
-  const { account, seen, security, mailbox } = change;
+  const { account, seen, security, newMailbox } = change;
   const { uid, keysChangedAt } = account;
-  const holder = await findAddressHolder(context, { account, email: mailbox, request: input.request });
-  if (holder === 'taken') return { outcome: 'email-taken' };
+  const claim = await findAddressClaim(context, { account, email: newMailbox, request: input.request });
+  if (claim === undefined) return { outcome: 'email-taken' };
 
   const wrapWrapKb = wrapAgain(input.wrapKb, input.password);
   const { fields } = nextPassword(context, account, { password: input.password, wrapWrapKb, keysChangedAt });
   const { generation } = fields;
-  const updated = { ...security, mailbox, minGeneration: generation, pendingEmails: undefined };
+  const updated = { ...security, mailbox: newMailbox, minGeneration: generation, pendingEmails: undefined };
   const sealedSecurity = sealSecurity(account, updated, context);
   const at = context.now();
   auditSecurityChange();
@@ -97,9 +98,8 @@ async function storeChange(
     seenGeneration: account.generation,
     password: { ...fields, spelling: input.email, spellingGeneration: generation },
     security: { seen, sealedSecurity },
-    // Reusing the holder's key, which may be a legacy key, makes this write contend with a sign-up that replaces it.
-    address: { email: mailbox, normalizedEmail: holder?.normalizedEmail ?? normalizeEmail(mailbox) },
-    replacesUid: holder?.uid === uid ? undefined : holder?.uid,
+    address: { email: newMailbox, normalizedEmail: claim.normalizedEmail },
+    replacesUid: claim.replacesUid,
     // Not a password change, whose replay after a restore would force a reset.
     events: [securityEvent({ uid, at }, updated, sealedSecurity), signOutEvent({ uid, generation }, at)],
   });
@@ -115,10 +115,10 @@ async function storeChange(
 }
 
 /** The old mailbox may be a stranger's by now, so its notice does not have the new address. */
-function noticesOf({ account, security, mailbox }: ConfirmedChange, { request }: Input): readonly Mail[] {
+function noticesOf({ account, security, newMailbox }: ConfirmedChange, { request }: Input): readonly Mail[] {
   const context = { acceptLanguage: request.acceptLanguage ?? account.locale ?? undefined };
-  const oldMailbox = security.mailbox ?? account.email;
-  const toNew = { kind: 'email-changed', to: mailbox, context } as const;
-  if (normalizeEmail(oldMailbox) === normalizeEmail(mailbox)) return [toNew];
+  const oldMailbox = mailboxOf(security, account);
+  const toNew = { kind: 'email-changed', to: newMailbox, context } as const;
+  if (normalizeEmail(oldMailbox) === normalizeEmail(newMailbox)) return [toNew];
   return [{ kind: 'email-removed', to: oldMailbox, detail: account.uid, context }, toNew];
 }

@@ -4,22 +4,17 @@
  */
 
 import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { newEmailCode, newPendingEmail } from '../../../domain/accounts/email-change.ts';
-import { openSecurity, type Security } from '../../../domain/accounts/security.ts';
+import { mailboxOf, openSecurity } from '../../../domain/accounts/security.ts';
 import { maySignUp } from '../../../domain/accounts/sign-up-policy.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import { type AccountKey, OPERATOR, type Requester } from '../../../storage/ports.ts';
-import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
+import { FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
-import { tryQueueAsAddressed } from './emails.ts';
 import { raiseGenerationAfterRestore } from './operator-actions.ts';
-import { changeSetting, updateOwnSecurity, updateSecurity } from './security-record.ts';
-
-interface Authorized {
-  readonly outcome: 'authorized';
-  readonly account: AccountRecord;
-  readonly security: Security;
-}
+import { tryQueueAsAddressed } from './queue-mail.ts';
+import { authorizeSettingChange, updateOwnSecurity, updateSecurity } from './security-record.ts';
 
 export async function sendEmailCodes(
   context: CommandContext,
@@ -28,27 +23,21 @@ export async function sendEmailCodes(
   const { store, limits, random, now } = context;
   const { request } = signed;
   if (!(await store.canChangeEmail())) return { outcome: 'not-supported' };
-  const auth = await changeSetting<Authorized>(
-    context,
-    { command: 'sendEmailCodes', ...signed },
-    (security, { account }) => ({
-      result: { outcome: 'authorized', account, security },
-    }),
-  );
+  const auth = await authorizeSettingChange(context, { command: 'sendEmailCodes', ...signed });
   if (auth.outcome !== 'authorized') return auth;
   const { account, security } = auth;
   if (!maySignUp(email, context.signUpAllowlist)) return { outcome: 'sign-up-closed' };
-  if ((await findAddressHolder(context, { account, email, request })) === 'taken') return { outcome: 'email-taken' };
+  if ((await findAddressClaim(context, { account, email, request })) === undefined) return { outcome: 'email-taken' };
 
   const { generation } = account;
   const mailContext = { acceptLanguage: request.acceptLanguage ?? undefined };
-  const mailbox = security.mailbox ?? account.email;
+  const mailbox = mailboxOf(security, account);
   const mails = [
     { kind: 'approve-new-email', to: mailbox, code: newEmailCode(random), newEmail: email, context: mailContext },
     { kind: 'verify-new-email', to: email, code: newEmailCode(random), context: mailContext },
   ] as const;
   // New codes void the earlier ones, so they are refused unless their emails can leave now.
-  const delays = await Promise.all(mails.map(({ to, kind }) => limits.mailDelay({ to, kind, generation })));
+  const delays = await Promise.all(mails.map(({ to, kind }) => limits.mailDelaySeconds({ to, kind, generation })));
   const retryAfterSeconds = Math.max(...delays);
   if (retryAfterSeconds > 0) return { outcome: 'too-many-guesses', retryAfterSeconds };
 
@@ -71,8 +60,8 @@ export async function issueOperatorEmailCode(context: CommandContext, found: Sea
   if (!(await store.canChangeEmail())) return { outcome: 'not-supported' } as const;
   if (openSecurity(found, keyring).suspendedAt !== undefined) return { outcome: 'locked' } as const;
   if (!found.verified || found.authSalt === FORCED_RESET_SALT) return { outcome: 'not-active' } as const;
-  const holder = await findAddressHolder(context, { account: found, email, request: OPERATOR });
-  if (holder === 'taken') return { outcome: 'address-taken' } as const;
+  const claim = await findAddressClaim(context, { account: found, email, request: OPERATOR });
+  if (claim === undefined) return { outcome: 'address-taken' } as const;
   // Otherwise the user's next sign-in would raise the generation, and void the code.
   await raiseGenerationAfterRestore(context, found);
   const code = newEmailCode(random);
@@ -93,16 +82,20 @@ interface WantedAddress {
 }
 
 /**
- * Finds the account that has the address and can give it up: the same account, or one that a sign-up would replace.
- * @returns undefined if the address is free
+ * Returns the key under which the account can take the address, and the unverified account that it would replace, as a
+ * sign-up does. That account's key is reused, so that a sign-up contends for the same one even if it is a legacy key.
+ * @returns undefined if another account keeps the address
  */
-export async function findAddressHolder(
+export async function findAddressClaim(
   { store, keyring }: CommandContext,
   { account, email, request }: WantedAddress,
-): Promise<AccountRecord | 'taken' | undefined> {
+): Promise<{ readonly normalizedEmail: string; readonly replacesUid?: string } | undefined> {
   const holder = await findAccountByAddress(store, email, request);
-  if (holder === undefined || holder.uid === account.uid) return holder;
-  if (holder.verified) return 'taken';
+  if (holder === undefined) return { normalizedEmail: normalizeEmail(email) };
+  const { uid, normalizedEmail } = holder;
+  if (uid === account.uid) return { normalizedEmail };
+  if (holder.verified) return undefined;
   const sealed = await store.confirmedAccount(holder, request);
-  return sealed !== undefined && openSecurity(sealed, keyring).suspendedAt !== undefined ? 'taken' : holder;
+  const isLocked = sealed !== undefined && openSecurity(sealed, keyring).suspendedAt !== undefined;
+  return isLocked ? undefined : { normalizedEmail, replacesUid: uid };
 }

@@ -7,8 +7,8 @@ import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { verifiedEvent } from './account-events.ts';
 import { authenticatePassword, decryptCode, lockAccount, readAccountWithSecrets, sameCode } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { tryQueueEmail } from './emails.ts';
 import { authenticateSession } from './proofs.ts';
+import { tryQueueEmail } from './queue-mail.ts';
 
 const UID = /^[0-9a-f]{32}$/;
 

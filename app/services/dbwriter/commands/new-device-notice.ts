@@ -4,7 +4,7 @@ import type { RequestContext } from '../../../dbwriter-protocol/values.ts';
 import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
-import { sendNotice } from './emails.ts';
+import { sendNotice } from './queue-mail.ts';
 
 /** Emails the user if this combination of browser, operating system and address has not signed in recently. */
 export async function notifyOfNewDevice(

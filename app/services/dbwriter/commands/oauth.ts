@@ -15,11 +15,11 @@ import { decodeToken, type SessionOrigin, shortLivedReason } from '../../../stor
 import { auditAccount } from '../command-audit.ts';
 import type { CommandContext } from './context.ts';
 import { makeRoomForGrant } from './credential-limits.ts';
-import { sendNotice } from './emails.ts';
 import { moveInheritedDevice } from './inherited-device.ts';
 import { describeDevice } from './new-device-notice.ts';
 import { issueOneTimeToken, issueRefreshToken, issueSession } from './new-tokens.ts';
 import { authenticateSession } from './proofs.ts';
+import { sendNotice } from './queue-mail.ts';
 import { revoke, revokeIssuedForCode, signOutOthers, signOutTarget } from './sign-out.ts';
 
 type OauthCommands = Pick<

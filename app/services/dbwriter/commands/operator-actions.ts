@@ -6,11 +6,11 @@ import { likelySpellings } from '../../../domain/accounts/spellings.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import { OPERATOR } from '../../../storage/ports.ts';
-import type { SealedAccountRecord } from '../../../storage/records.ts';
-import { signOutEvent } from './account-events.ts';
+import { FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
+import { passwordEvent, signOutEvent } from './account-events.ts';
 import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { withNotices } from './emails.ts';
+import { withNotices } from './queue-mail.ts';
 import { securityEvent, updateSecurity } from './security-record.ts';
 
 /** Attempts when the password or the security record changes concurrently, as in a burst of wrong codes. */
@@ -48,18 +48,29 @@ export function revokeAccountCredentials(context: CommandContext, account: Accou
   return revokeAll(context, account, { lock: false });
 }
 
+/**
+ * Takes an account back from an attacker who has moved it to their own address. One write revokes the password and all
+ * credentials, and sends the account's email to `mailbox`. With separate steps, the attacker could reset the password
+ * in between. The address itself stays until the owner changes it, because that needs their new password.
+ */
+export function reclaimAccount(context: CommandContext, account: AccountKey, mailbox: string): Promise<ActionOutcome> {
+  return revokeAll(context, account, { lock: false, mailbox });
+}
+
+interface Revocation {
+  readonly lock: boolean;
+  /** Also revokes the password, and makes this the address that gets the reset link. */
+  readonly mailbox?: string;
+}
+
 /** Writes the generation and the security record together, so that no failure leaves a locked account signed in. */
-async function revokeAll(
-  context: CommandContext,
-  key: AccountKey,
-  { lock }: { lock: boolean },
-): Promise<ActionOutcome> {
+async function revokeAll(context: CommandContext, key: AccountKey, revocation: Revocation): Promise<ActionOutcome> {
   const { store } = context;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const account = await store.confirmedAccount(key, OPERATOR);
     if (account === undefined) return 'unknown-account';
     if (account.sealedSecurity === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
-    const outcome = await tryRevokeAll(context, account, { lock });
+    const outcome = await tryRevokeAll(context, account, revocation);
     if (outcome !== 'conflict') return outcome;
   }
   throw new StoreUnavailable(`the account was changed concurrently ${ATTEMPTS_MAX} times: try again`);
@@ -68,14 +79,20 @@ async function revokeAll(
 async function tryRevokeAll(
   context: CommandContext,
   account: SealedAccountRecord,
-  { lock }: { lock: boolean },
+  { lock, mailbox }: Revocation,
 ): Promise<ActionOutcome | 'conflict'> {
   const { store, keyring, now } = context;
   const current = openSecurity(account, keyring);
   const isNewLock = lock && current.suspendedAt === undefined;
-  const change = generationChange(context, account);
+  const keepingPassword = generationChange(context, account);
+  const change = mailbox === undefined ? keepingPassword : withPasswordRevoked(keepingPassword, account.uid, now());
   // A restore cannot reapply a generation without the keyring, but it does reapply the security record.
-  const updated = { ...current, minGeneration: change.password.generation, ...(isNewLock && { suspendedAt: now() }) };
+  const updated = {
+    ...current,
+    minGeneration: change.password.generation,
+    ...(isNewLock && { suspendedAt: now() }),
+    ...(mailbox !== undefined && { mailbox }),
+  };
   const security = { seen: account.sealedSecurity, sealedSecurity: sealSecurity(account, updated, context) };
   const events = [securityEvent({ uid: account.uid, at: now() }, updated, security.sealedSecurity), ...change.events];
   const notices = { account, kinds: isNewLock ? (['account-suspended'] as const) : [], sendOn: 'set' } as const;
@@ -110,4 +127,11 @@ function generationChange(context: CommandContext, account: SealedAccountRecord)
   const knownSpelling = alternatives.length === 0 && { spelling, spellingGeneration: generation };
   const password = { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...knownSpelling };
   return { seenGeneration, password, events: [signOutEvent({ uid, generation }, now())] };
+}
+
+/** The event is that of a reset, so that a restore's journal revokes the password again. */
+function withPasswordRevoked(change: ReturnType<typeof generationChange>, uid: string, at: number) {
+  // Verifier version 0 with this salt would mark an invitation.
+  const password = { ...change.password, authSalt: FORCED_RESET_SALT, verifierVersion: 1 } as const;
+  return { ...change, password, events: [passwordEvent('reset', { uid, generation: password.generation }, at)] };
 }

@@ -16,9 +16,9 @@ import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
 import { decryptSecrets, encryptSecrets, sameCode } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { tryQueueEmail } from './emails.ts';
 import { decryptTokenAndCode, issueForgotToken, issueOneTimeToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
+import { tryQueueEmail } from './queue-mail.ts';
 
 const KIND = 'passwordForgotToken';
 /**

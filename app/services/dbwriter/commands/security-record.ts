@@ -1,7 +1,8 @@
 /** Updates an account's security record by compare-and-set, and enforces the second factor for other commands. */
 
 import type { SecurityRejection } from '../../../dbwriter-protocol/security-commands.ts';
-import type { CommandInput } from '../../../dbwriter-protocol/table.ts';
+import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
+import { RECENT_SIGN_IN_MS } from '../../../domain/accounts/lifetimes.ts';
 import {
   needsCode,
   openSecurity,
@@ -10,7 +11,6 @@ import {
   skippedSecondFactor,
 } from '../../../domain/accounts/security.ts';
 import type { NoticeKind } from '../../../mail/mail.ts';
-import { MINUTE_MS } from '../../../platform/durations.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
@@ -19,14 +19,12 @@ import { parentTokenId } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { authenticatePassword } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { withNotices } from './emails.ts';
 import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
+import { withNotices } from './queue-mail.ts';
 import { revokeBeforeFactorRemoval } from './sign-out.ts';
 
 /** Enough to outlast a burst of wrong codes, which stop being written once they are blocked. */
 const ATTEMPTS_MAX = 12;
-/** How long after entering the password a session may change security settings. */
-const RECENT_SIGN_IN_MS = 10 * MINUTE_MS;
 
 export interface SecurityUpdate<Result> {
   readonly result: Result;
@@ -107,10 +105,28 @@ export function isRecentSignIn({ createdAt, lineage }: SessionRecord, now: numbe
 }
 
 /** Changes a security setting. The session must have given the password recently, and the second factor if there is one. */
-export async function changeSetting<Result extends object>(
+export function changeSetting<Name extends AuthenticatedCommand>(
+  context: CommandContext,
+  signed: SignedRequest & { readonly command: Name },
+  update: (security: Security, auth: LiveToken<SessionRecord>) => SecurityUpdate<CommandOutcome<NoInfer<Name>>>,
+): Promise<CommandOutcome<Name> | SecurityRejection> {
+  return withRecentSignIn<CommandOutcome<Name>>(context, signed, update);
+}
+
+/** Makes the checks of {@link changeSetting}, for a command that has more to read before it writes. */
+export function authorizeSettingChange(
+  context: CommandContext,
+  signed: SignedRequest & { readonly command: AuthenticatedCommand },
+) {
+  return withRecentSignIn(context, signed, (security, { account }) => ({
+    result: { outcome: 'authorized', account, security } as const,
+  }));
+}
+
+async function withRecentSignIn<Result extends object>(
   context: CommandContext,
   { command, ...signed }: SignedRequest & { readonly command: AuthenticatedCommand },
-  update: (security: Security, auth: LiveToken<SessionRecord>) => SecurityUpdate<NoInfer<Result> | SecurityRejection>,
+  update: (security: Security, auth: LiveToken<SessionRecord>) => SecurityUpdate<Result>,
 ): Promise<Result | SecurityRejection> {
   const auth = await authenticateSession(context, command, signed);
   if (auth === undefined) return { outcome: 'invalid-token' };

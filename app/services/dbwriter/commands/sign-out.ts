@@ -90,13 +90,15 @@ export async function signOutOthers(
   { token: caller, account }: LiveToken<SessionRecord>,
 ): Promise<void> {
   const isCaller = ({ storedId }: SessionRecord) => storedId === caller.storedId;
-  const selectOtherClients = (credentials: readonly SessionRecord[]) =>
-    groupAttachedClients([caller, ...credentials.filter((credential) => !isCaller(credential))])
+  const selectOtherClients = (credentials: readonly SessionRecord[]) => {
+    // A concurrent change of address moves all sessions to a newer generation (password version), the caller's too.
+    const callerGeneration = (credentials.find(isCaller) ?? caller).generation;
+    const others = groupAttachedClients([caller, ...credentials.filter((credential) => !isCaller(credential))])
       .filter((entry) => !entry.some(isCaller))
-      .flat()
-      // Skip credentials with a newer generation (password version) than the caller's. They come from a concurrent
-      // password change, which has already revoked the caller.
-      .filter(({ generation }) => generation <= caller.generation);
+      .flat();
+    // Any newer credentials come from a concurrent password change, which has already revoked the caller.
+    return others.filter(({ generation }) => generation <= callerGeneration);
+  };
   await revokeUntilNoneMatch(context, account, selectOtherClients);
   // On Cassandra, sessions from older releases are missing from the per-account session list. They can be found only
   // through their devices.

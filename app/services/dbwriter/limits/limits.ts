@@ -40,7 +40,7 @@ export interface Limits extends PasswordLimits {
   isNewDevice(signIn: { uid: string; clientAddress: string; device: string }): Promise<boolean>;
   ban(target: CommandInput<'ban'>): Promise<void>;
   /** Returns the seconds until the recipient has a free slot for such an email, or 0. */
-  mailDelay(mail: LimitedMail): Promise<number>;
+  mailDelaySeconds(mail: LimitedMail): Promise<number>;
   /**
    * Reserves one of the recipient's rate limit slots for an email. Returns undefined if no slot is free, in which case
    * the email must wait.
@@ -156,7 +156,7 @@ export function createLimits(options: LimitsOptions): Limits {
       for (const key of keys) await change(key, () => banRecord);
     },
 
-    mailDelay: async (mail) => (enabled ? blockedSeconds(await mailAllowances.look(mail), now()) : 0),
+    mailDelaySeconds: async (mail) => (enabled ? blockedSeconds(await mailAllowances.look(mail), now()) : 0),
 
     takeMailAllowance: async (mail) => {
       if (!enabled) return { release: async () => undefined };

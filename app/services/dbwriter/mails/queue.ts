@@ -34,8 +34,8 @@ const MAX_QUEUE_SIZE = 10_000;
 /** A merged pairing notice takes the place of a waiting one, so dropping it would only lose both. */
 const MAX_QUEUE_SIZE_FOR_MERGED = 2 * MAX_QUEUE_SIZE;
 const ID_BYTES = 16;
-/** Makes a kind unique within its 24 characters. */
-const KIND_SUFFIX_BYTES = 8;
+/** The width of the queue's column. */
+const KIND_CHARACTERS_MAX = 24;
 /** After this long, a slow send stops blocking later emails to the same recipient. */
 const ORDERING_TIMEOUT_MS = 2000;
 /** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
@@ -260,6 +260,9 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     else if (!isStored) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
   };
 
+  /** An email that is queued under this kind replaces no other. */
+  const uniqueKind = (kind: string) => `${kind}-${random(ID_BYTES).toString('hex')}`.slice(0, KIND_CHARACTERS_MAX);
+
   const postPairing: PostMail = async (mail, owner) => {
     const { uid } = owner.account;
     let waiting: Mail | undefined;
@@ -268,7 +271,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       waiting = queued && decrypt(queued).mail;
     } catch (error) {
       log.warn({ err: error, uid }, 'failed to read a waiting pairing notice: the new one is queued beside it');
-      return post(mail, owner, { kind: `${PAIRING_MAIL_KIND}-${random(KIND_SUFFIX_BYTES).toString('hex')}` });
+      return post(mail, owner, { kind: uniqueKind(PAIRING_MAIL_KIND) });
     }
     if (waiting === undefined) return post(mail, owner);
     return post(mergePairings(waiting, mail), owner, { waitingMax: MAX_QUEUE_SIZE_FOR_MERGED });
@@ -276,6 +279,8 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
 
   return {
     post: (mail, owner) => {
+      // After two changes of address, each earlier mailbox needs its own notice.
+      if (mail.kind === 'email-removed') return post(mail, owner, { kind: uniqueKind(mail.kind) });
       if (queueKindOf(mail) !== PAIRING_MAIL_KIND) return post(mail, owner);
       return runSerially(owner.account.uid, () => postPairing(mail, owner));
     },

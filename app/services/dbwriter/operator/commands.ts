@@ -11,13 +11,14 @@ import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, verificationEvents } from '../commands/account-events.ts';
 import type { CommandContext } from '../commands/context.ts';
 import { issueOperatorEmailCode } from '../commands/email-codes.ts';
-import { withNotices } from '../commands/emails.ts';
 import {
+  reclaimAccount,
   removeSecondFactor,
   revokeAccountCredentials,
   suspendAccount,
   unsuspendAccount,
 } from '../commands/operator-actions.ts';
+import { withNotices } from '../commands/queue-mail.ts';
 import { createInvitedAccount, issueLink } from './links.ts';
 import { searchAccountKeys } from './search.ts';
 import { summarize, summarizeAll } from './summary.ts';
@@ -90,7 +91,7 @@ export function createOperatorCommands(
       isLocked(account) ? ({ outcome: 'locked' } as const) : issueLink(context, account, contentUrl),
     ),
 
-    operatorChangeEmail: (input) =>
+    operatorIssueEmailCode: (input) =>
       withAccount((account) => issueOperatorEmailCode(context, account, input.email))(input),
 
     operatorVerify: withAccount(async (account) => {
@@ -100,6 +101,11 @@ export function createOperatorCommands(
     }),
 
     operatorSignOut: inAllRegions(revokeAccountCredentials),
+
+    operatorReclaim: async (input) =>
+      (await store.canChangeEmail())
+        ? inAllRegions((_context, account) => reclaimAccount(context, account, input.email))(input)
+        : { outcome: 'not-supported' },
 
     operatorLock: inAllRegions(suspendAccount),
 

@@ -40,13 +40,14 @@ export async function summarize(
   const { store, keyring } = context;
   const { uid, email, createdAt, generation } = account;
   const isDamaged = checkDecryption(account, keyring) !== 'complete';
-  const security = isDamaged ? {} : openSecurity(account, keyring);
+  const security: Security = isDamaged ? {} : openSecurity(account, keyring);
   const sessions = (await store.sessionsOf(account)).filter((session) => session.generation >= generation);
   const usage = await measure(uid);
   const state = isDamaged ? 'damaged' : stateOf(account, security);
   return {
     uid,
     email,
+    ...(security.mailbox !== undefined && security.mailbox !== email && { mailbox: security.mailbox }),
     state,
     secondFactor: security.secondFactor !== undefined,
     recoveryKey: usableRecoveryKey(security, account) !== undefined,

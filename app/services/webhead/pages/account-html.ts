@@ -18,8 +18,6 @@ export interface AccountPageOptions extends EmailChangeOptions {
   readonly publicUrl: string;
   /** The base path of the pages. */
   readonly base: string;
-  /** Whether any address may sign up without an invitation. */
-  readonly hasSignUp: boolean;
   /** Whether phones can pair by QR code. */
   readonly hasPairing: boolean;
   /** 0 if the server keeps no password history. */

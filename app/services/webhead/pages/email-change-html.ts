@@ -7,6 +7,8 @@ import type { PageLanguage, PageTexts } from './texts.ts';
 export interface EmailChangeOptions {
   readonly language: PageLanguage;
   readonly hasMail: boolean;
+  /** False if only invited users are admitted. */
+  readonly hasSignUp: boolean;
   /** False on Cassandra. */
   readonly canChangeEmail: boolean;
 }
@@ -14,20 +16,19 @@ export interface EmailChangeOptions {
 const CODE_ATTRIBUTES = 'autocomplete="off" autocapitalize="characters" spellcheck="false" maxlength="64"';
 
 /** The entry in the account's profile. */
-export function emailChangeEntry({ language, hasMail, canChangeEmail }: EmailChangeOptions): string {
+export function emailChangeEntry(options: EmailChangeOptions): string {
+  const { language, canChangeEmail } = options;
   if (!canChangeEmail) return '';
   const { title, intro, withMail, withoutMail, sendCodes, hasCode } = emailChangeTexts(language);
   const form = `<form id="request-email">${newEmailField(language)}<button type="submit">${sendCodes}</button></form>`;
   return `<details><summary>${title}</summary>
-<p>${intro} ${hasMail ? withMail : withoutMail}</p>
-${hasMail ? form : ''}
+<p>${intro} ${emailsCodes(options) ? withMail : withoutMail}</p>
+${emailsCodes(options) ? form : ''}
 <p class="buttons stacked">${secondaryButton('has-email-code', hasCode)}</p></details>`;
 }
 
-export function emailChangeSection(
-  texts: PageTexts,
-  { language, hasMail, canChangeEmail }: EmailChangeOptions,
-): string {
+export function emailChangeSection(texts: PageTexts, options: EmailChangeOptions): string {
+  const { language, canChangeEmail } = options;
   if (!canChangeEmail) return '';
   const { title, newCode, operatorCode, currentCode, currentCodeHint } = emailChangeTexts(language);
   const currentCodeField = `<label>${currentCode}<input name="currentCode" ${CODE_ATTRIBUTES}></label>
@@ -35,13 +36,18 @@ export function emailChangeSection(
   return `<section id="changing-email" hidden>
 <h1>${title}</h1>
 <form id="change-email">${newEmailField(language)}
-<label>${hasMail ? newCode : operatorCode}<input name="newCode" ${CODE_ATTRIBUTES} required></label>
-${hasMail ? currentCodeField : ''}
+<label>${emailsCodes(options) ? newCode : operatorCode}<input name="newCode" ${CODE_ATTRIBUTES} required></label>
+${emailsCodes(options) ? currentCodeField : ''}
 ${passwordField(texts)}
 <div id="change-email-totp"><h2>${texts.totp}</h2>${codeField(texts)}</div>
 <button type="submit">${title}</button></form>
 <p class="other"><button type="button" id="cancel-email" class="link">${texts.cancel}</button></p>
 </section>`;
+}
+
+/** Only an address that may sign up gets a code by email. */
+function emailsCodes({ hasMail, hasSignUp }: EmailChangeOptions): boolean {
+  return hasMail && hasSignUp;
 }
 
 function newEmailField(language: PageLanguage): string {

@@ -7,7 +7,7 @@ const ENGLISH = {
   intro: 'Your password, your synced data and your devices stay as they are.',
   withMail:
     'We email one code to your current address, and another to the new one. If you cannot read your current mailbox, ask the operator of this server for a code.',
-  withoutMail: 'This server sends no email. Ask its operator for a code.',
+  withoutMail: 'Ask the operator of this server for a code.',
   newEmail: 'New email',
   sendCodes: 'Email me the codes',
   hasCode: 'I already have a code',
@@ -24,7 +24,7 @@ const BRAZILIAN_PORTUGUESE: EmailChangeTexts = {
   intro: 'Sua senha, seus dados sincronizados e seus dispositivos continuam como estão.',
   withMail:
     'Enviamos um código ao seu endereço atual e outro ao novo. Se você não consegue ler seu e-mail atual, peça um código ao operador deste servidor.',
-  withoutMail: 'Este servidor não envia e-mails. Peça um código ao operador.',
+  withoutMail: 'Peça um código ao operador deste servidor.',
   newEmail: 'Novo e-mail',
   sendCodes: 'Enviar os códigos',
   hasCode: 'Já tenho um código',

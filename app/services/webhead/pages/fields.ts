@@ -29,7 +29,10 @@ export function emailField(texts: PageTexts): string {
 const PASSWORD_ATTRIBUTES = 'autocapitalize="none" autocorrect="off" spellcheck="false" required';
 
 /** @param names the password fields of the same form that it shows */
-function showPasswordButton({ showPassword, hidePassword }: PageTexts, names: readonly string[]): string {
+export function showPasswordButton(
+  { showPassword, hidePassword }: Pick<PageTexts, 'showPassword' | 'hidePassword'>,
+  names: readonly string[],
+): string {
   return `<div class="reveal"><button type="button" class="link" data-reveals="${names.join(' ')}" data-hide="${hidePassword}">${showPassword}</button></div>`;
 }
 

@@ -5,6 +5,7 @@ import { createRemoteWriter } from '../../../../app/dbwriter-protocol/remote-wri
 import { COMMANDS } from '../../../../app/dbwriter-protocol/table.ts';
 import { renderMail } from '../../../../app/mail/render.ts';
 import { MINUTE_MS } from '../../../../app/platform/durations.ts';
+import { cassandraStore, move, sqliteStore, type TestStore } from '../../../cli/store/stores.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import {
   changeAddress,
@@ -44,6 +45,7 @@ test('a fourth request in 15 minutes is refused, and leaves the latest codes val
 test('asking whether addresses are taken counts toward the limit on sign-ups', async () => {
   const { service, client, owner, email } = await start({ limits: true });
   const other = await plainUser(service);
+  // The limit is 100, and the two sign-ups count.
   for (let request = 0; request < 98; request += 1)
     expect(await errnoOf(client.sendEmailCodes(owner, other.email))).toBe(101);
   expect(await errnoOf(client.sendEmailCodes(other.owner, email))).toBe(114);
@@ -114,8 +116,28 @@ describe('on Cassandra', () => {
     await expect(client.sendEmailCodes(owner, newEmail)).rejects.toMatchObject(unsupported);
     const change = { ...credentials, sessionToken: owner, newEmail, codes: ['AAAA'] };
     await expect(client.changeEmail(change)).rejects.toMatchObject(unsupported);
-    const issued = await operatorOf(service).operatorChangeEmail({ account: email, email: newEmail });
+    const issued = await operatorOf(service).operatorIssueEmailCode({ account: email, email: newEmail });
     expect(issued).toEqual({ outcome: 'not-supported' });
+  });
+
+  test('an account that was moved from SQLite signs in with its new address, and keeps kB', async () => {
+    const source = sqliteStore();
+    const target = cassandraStore();
+    const serve = async (tested: TestStore) => {
+      const store = await tested.dbwriter();
+      return startAccountsService({ backing: { store, reader: store, close: () => store.close() } });
+    };
+    const before = await serve(source);
+    const user = await plainUser(before, saltedClientOf(before));
+    const email = await changeAddress(before, user, 'Moved@example.net');
+    await before.close();
+    await move(source, target);
+    const after = await serve(target);
+    started.push(after);
+    const client = saltedClientOf(after);
+    const session = await client.login({ email: email.toLowerCase(), password: 'first', keys: true });
+    expect((await client.fetchKeys({ keyFetchToken: '', ...session })).kB).toBe(user.kB);
+    expect(await errnoOf(client.login(user.credentials))).toBe(102);
   });
 
   test('a security record from SQL still sends the reset link to the new mailbox', async () => {

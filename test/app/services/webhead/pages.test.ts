@@ -106,8 +106,9 @@ test('without a password history, its page does not exist, and the account page 
 });
 
 test.each([
-  [{ canChangeEmail: true, hasMail: true }, ['request-email', 'change-email']],
+  [{ canChangeEmail: true, hasMail: true }, ['change-email', 'request-email']],
   [{ canChangeEmail: true, hasMail: false }, ['change-email']],
+  [{ canChangeEmail: true, hasMail: true, hasSignUp: false }, ['change-email']],
   [{ canChangeEmail: false, hasMail: true }, []],
 ])('with %j, the forms that change the address are %j', (features, forms) => {
   const site = { publicUrl: 'https://a.example', redirectDomain: 'a.example', base: '/pages' };

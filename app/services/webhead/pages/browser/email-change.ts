@@ -8,6 +8,7 @@ import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
 import { type AccountPage, clearSecrets, type Reauthentication } from './reauthentication.ts';
 import { createEmailChange, isRejection, isUncertain } from './retries.ts';
+import { hasSecondFactor } from './security.ts';
 import { show } from './views.ts';
 
 /** The usual messages for these errors speak of signing up, or of links. */
@@ -45,7 +46,7 @@ export function runEmailChange(
     });
 
   onPress('has-email-code', async () => {
-    askForCodes({ newEmail: '', needsTotp: !element('reauthenticate-code').hidden });
+    askForCodes({ newEmail: '', needsTotp: hasSecondFactor() });
     return '';
   });
   onPress('cancel-email', reauthentication.returnToAccount);

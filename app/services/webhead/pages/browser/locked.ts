@@ -3,7 +3,7 @@
 import type { AccountsClient } from '../../../../client/client.ts';
 import { UserFacingError } from './form.ts';
 import { message } from './messages.ts';
-import { isRejection } from './retries.ts';
+import { isRejection, withPresentEmail } from './retries.ts';
 
 /**
  * Runs a password-authenticated action. If the account is locked, resends the unlock link, because the original email
@@ -11,13 +11,14 @@ import { isRejection } from './retries.ts';
  */
 export async function withUnlockEmail<Result>(
   client: AccountsClient,
-  { email }: { readonly email: string },
+  user: { readonly email: string; readonly sessionToken?: string },
   action: () => Promise<Result>,
 ): Promise<Result> {
   try {
     return await action();
   } catch (error) {
     if (!isRejection(error, 'ACCOUNT_LOCKED')) throw error;
+    const { email } = await withPresentEmail(client, user);
     const mailFailedAt = await resendUnlockLink(client, email);
     throw mailFailedAt === undefined ? error : new UserFacingError(message('lockedUnsent'));
   }

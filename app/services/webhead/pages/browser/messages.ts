@@ -41,7 +41,7 @@ const ENGLISH = {
   signedOut: 'You are signed out.',
   signedOutThere: 'That device or app is signed out.',
   signedOutElsewhere: 'All other devices and apps are signed out.',
-  syncsForHours: 'A signed-out device can still sync for up to seven hours. To stop it now, change your password.',
+  syncsForHours: 'A signed-out device can still sync for some hours. To stop it sooner, change your password.',
   emailCodesSent: 'Check both inboxes. The codes work for an hour.',
   emailChanged:
     'Your email address is changed. Sign in with it from now on, and update the login that you have saved for this site.',
@@ -162,7 +162,7 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   signedOutThere: 'A sessão foi encerrada.',
   signedOutElsewhere: 'Todos os outros dispositivos e aplicativos foram desconectados.',
   syncsForHours:
-    'Um dispositivo desconectado ainda pode sincronizar por até sete horas. Para impedir isso agora, altere sua senha.',
+    'Um dispositivo desconectado ainda pode sincronizar por algumas horas. Para impedir isso antes, altere sua senha.',
   emailCodesSent: 'Veja as duas caixas de entrada. Os códigos valem por uma hora.',
   emailChanged: 'Seu e-mail foi alterado. Entre com ele de agora em diante e atualize o login salvo para este site.',
   emailUnconfirmed: 'Se sair desta página, veja na página da sua conta qual é o seu endereço.',

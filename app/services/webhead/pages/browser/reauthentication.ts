@@ -4,6 +4,7 @@
  */
 
 import type { AccountsClient, PasswordAction, Session } from '../../../../client/client.ts';
+import { RECENT_SIGN_IN_MS } from '../../../../domain/accounts/lifetimes.ts';
 import { element, field, onPress, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
@@ -45,6 +46,7 @@ export function runReauthentication(
   /** It outlives a failed change, because the user may have no code for another sign-in. */
   let temporary: Session | undefined;
   let needsCode = false;
+  let signedInAt = 0;
   let chosen: SensitiveChange;
 
   const end = async (): Promise<void> => {
@@ -55,6 +57,7 @@ export function runReauthentication(
   const signIn = async ({ uid }: SignedInUser, credentials: PasswordAction): Promise<Session> => {
     const session = await withUnlockEmail(client, credentials, () => client.login(credentials));
     temporary = session;
+    signedInAt = Date.now();
     needsCode = session.verificationMethod === 'totp-2fa';
     if (session.uid === uid) return session;
     // The address has just gone to another account with the same password.
@@ -72,13 +75,14 @@ export function runReauthentication(
       if (!isRejection(error, 'TOTP_NOT_FOUND')) throw error;
     });
     needsCode = false;
+    signedInAt = Date.now();
   };
 
   const run: Reauthentication['run'] = async (user, form, change) => {
     const { email } = await withPresentEmail(client, user);
     const credentials = { email, password: field(form.fields, 'password') };
-    // Another user may have signed in on this page since.
-    if (temporary?.uid !== user.uid) await end();
+    // Another user may have signed in on this page since. An attempt with an old session would count toward a limit.
+    if (temporary?.uid !== user.uid || Date.now() - signedInAt > RECENT_SIGN_IN_MS) await end();
     const isNewSession = temporary === undefined;
     const session = temporary ?? (await signIn(user, credentials));
     try {
@@ -92,7 +96,7 @@ export function runReauthentication(
     } catch (error) {
       if (!isRejection(error, 'INVALID_TOKEN', 'STALE_SIGN_IN', 'SECOND_FACTOR_REQUIRED')) throw error;
       await end();
-      // The session was too old, for example after a wait for emailed codes.
+      // The session was revoked, or has just become too old.
       if (!isNewSession) return run(user, form, change);
       throw new UserFacingError(message('failed'));
     }

@@ -84,25 +84,26 @@ export function createPasswordChange(client: AccountsClient) {
   return async (change: Parameters<AccountsClient['changePassword']>[0]) => {
     const reading = withPresentEmail(client, change);
     lastEmail = (await reading.catch(() => undefined))?.email ?? lastEmail;
+    // If the read has failed, `settle` must get that error, because it may mean that an earlier attempt succeeded.
     return settle(lastEmail ?? change.email, change.newPassword, reading.then(client.changePassword));
   };
 }
 
 /** Returns a function that changes the address from the present one, and also succeeds if an earlier attempt has. */
 export function createEmailChange(client: AccountsClient) {
-  let isEarlierUncertain = false;
+  /** The account's address before an attempt whose result is unknown. */
+  let earlierEmail: string | undefined;
   return async (change: EmailChange): Promise<void> => {
-    const isNew = ({ email }: EmailChange) => normalizeEmail(email) === normalizeEmail(change.newEmail);
+    const wasChanged = ({ email }: EmailChange) =>
+      earlierEmail !== undefined && email !== earlierEmail && normalizeEmail(email) === normalizeEmail(change.newEmail);
     try {
-      if (!(isEarlierUncertain && isNew(change))) await client.changeEmail(change);
+      if (!wasChanged(change)) await client.changeEmail(change);
     } catch (error) {
-      // If the address was the same before, reading it tells nothing.
-      if (isNew(change)) throw error;
-      isEarlierUncertain ||= isUncertain(error);
-      const present = isEarlierUncertain ? await withPresentEmail(client, change).catch(() => change) : change;
-      if (!isNew(present)) throw error;
+      if (isUncertain(error)) earlierEmail ??= change.email;
+      const present = earlierEmail === undefined ? change : await withPresentEmail(client, change).catch(() => change);
+      if (!wasChanged(present)) throw error;
     }
-    isEarlierUncertain = false;
+    earlierEmail = undefined;
   };
 }
 

@@ -30,6 +30,11 @@ export function showSecurity(status: SecurityStatus | undefined): void {
   showFields('reauthenticate-code', hasTotp);
 }
 
+/** False while that is unknown. A form then asks for the code once the server does. */
+export function hasSecondFactor(): boolean {
+  return !element('security').hidden && !element('totp-on').hidden;
+}
+
 export function runSecuritySettings(
   client: AccountsClient,
   { withSession }: AccountPage,
