@@ -13,6 +13,9 @@ const UPDATE_TIMEOUT_MINUTES_MAX = 1440;
 const CONCURRENT_STARTS_MAX = 12;
 /** The options that make sense only for deploying a new release. */
 const FORWARD_OPTIONS = ['accept', 'retry', 'allowOlder', 'allowIrreversible', 'deferRestarts'];
+const JSON_HELP = `With --json, each line is an event: plan, step, log, and finally result. Its
+outcome is deployed, unchanged, planned, rolled-back, canceled, refused or
+failed. If it has a cause, the exit code is 1.`;
 
 /** @param overrides lets tests replace the calls that need running instances, which the AWS emulator does not boot. */
 export function deployCommand(overrides: Partial<Services> = {}): Command {
@@ -48,7 +51,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     .option('--at-once <nodes>', 'new Cassandra nodes to start concurrently', integerUpTo(CONCURRENT_STARTS_MAX))
     .option('--assembly <folder>', 'deploy this output of `npx picl-idp synth`, and bake no recorded images')
     .addOption(jsonOption())
-    .addHelpText('after', '\nIf it is interrupted or fails, run it again. See docs/aws/deploy.md.')
+    .addHelpText('after', `\n${JSON_HELP}\n\nIf it is interrupted or fails, run it again. See docs/aws/deploy.md.`)
     .action(async (environment: string, options: DeployOptions) => {
       await requireProject('deploy');
       const { runDeployCommand } = await import('./main.ts');
