@@ -21,7 +21,7 @@ export const FIREFOX_SCENARIOS = [
   'history-read',
 ] as const;
 
-/** A scenario is the sequence of requests for one user action. docs/aws/load-test.md lists the requests. */
+/** A scenario is the sequence of requests for one user action. The `*-scenarios.ts` files send them. */
 export const SCENARIOS = [
   'poll',
   'certificate',
