@@ -44,7 +44,7 @@ jobs:
             return buffer.toString('utf8', 0, fs.readSync(fs.openSync(env.REVIEW_FILE), buffer));
           }
 
-          /** A zero-width space breaks each mention, entity, issue number, HTML tag, image and labeled link. */
+          /** A zero-width space breaks each mention, entity, issue number, HTML tag, image and labeled link. Bare URLs still link. */
           function disarm(line) {
             if (/^(<details><summary>\d+ more<\/summary>|<\/details>)$/.test(line)) return line;
             return line.replace(/@|&(?=#|\w+;)|#(?=\d)|(?<![a-z\d])GH-(?=\d)|<(?=[a-z/!?])|\](?=[(:])/gi, '$&\u200b');
