@@ -19,7 +19,8 @@ const TAGGED_BY_STACK = ['AWS::SES::EmailIdentity', 'AWS::SES::ConfigurationSet'
 /**
  * Tags the stack and each of its resources. Stack tags alone are not enough, because CloudFormation does not propagate
  * them to every resource type or to anything that a resource launches. `createLaunchTemplate` tags instances, root
- * volumes and network interfaces.
+ * volumes and network interfaces. A launch template itself keeps its original tags, and the network interfaces that
+ * AWS creates get none.
  */
 export function applyTags(stack: Stack, tags: TagValues = {}): void {
   if (Object.keys(tags).length === 0) return;

@@ -16,6 +16,7 @@ const POLL_INTERVAL_MS = 250;
 /**
  * Waits until a router has acknowledged all lines written so far. rsyslogd does not report acknowledgments, but it
  * limits the number of unacknowledged lines. So a line has arrived once that many later lines have been sent.
+ * It waits for the log files only, not for the systemd journal.
  * @returns false on timeout
  */
 export async function flushLogs(folders: LogFolders, { timeoutMs = FLUSH_TIMEOUT_MS } = {}): Promise<boolean> {

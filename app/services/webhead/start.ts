@@ -156,6 +156,7 @@ async function openCallers(config: WebheadConfig, log: ServiceContext['log']) {
     ...shared,
     connectionsMax: KEYSIGNER_CONNECTIONS_MAX,
     // Signing is stateless, so a retry at worst creates an unused signature.
+    // A retried request is logged twice, and counts twice against the keysigner's limits.
     idempotent: true,
     url: config.WEBHEAD_KEYSIGNER_URL,
     secrets: await readPairSecrets(config.WEBHEAD_KEYSIGNER_SECRET),
