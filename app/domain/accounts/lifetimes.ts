@@ -55,6 +55,3 @@ export function isSessionIdle(
 ): boolean {
   return session.deviceId === null && now - session.lastAccessAt > maxIdleMs;
 }
-
-/** How long after entering the password a session may change security settings. */
-export const RECENT_SIGN_IN_MS = 10 * MINUTE_MS;

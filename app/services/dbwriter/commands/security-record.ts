@@ -2,7 +2,7 @@
 
 import type { SecurityRejection } from '../../../dbwriter-protocol/security-commands.ts';
 import type { CommandInput, CommandOutcome } from '../../../dbwriter-protocol/table.ts';
-import { RECENT_SIGN_IN_MS } from '../../../domain/accounts/lifetimes.ts';
+import { RECENT_SIGN_IN_MS } from '../../../domain/accounts/recent-sign-in.ts';
 import {
   needsCode,
   openSecurity,

@@ -4,7 +4,7 @@
  */
 
 import type { AccountsClient, PasswordAction, Session } from '../../../../client/client.ts';
-import { RECENT_SIGN_IN_MS } from '../../../../domain/accounts/lifetimes.ts';
+import { RECENT_SIGN_IN_MS } from '../../../../domain/accounts/recent-sign-in.ts';
 import { element, field, onPress, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
