@@ -81,7 +81,7 @@ test('the package includes every file and dependency that it imports', () => {
   const folders = new Set(files.map((file) => file.split('/')[0]));
   // The executable, the construct library, the docs and two workflows are shipped but never imported.
   const workflows = ['.github/workflows/drift.yml', '.github/workflows/review-comment.yml'];
-  expect([...folders, ...workflows, 'bin', 'cdk-dist', 'docs'].sort()).toEqual(manifest.files);
+  expect([...folders, ...workflows, 'CHANGELOG.md', 'bin', 'cdk-dist', 'docs'].sort()).toEqual(manifest.files);
   expect(packages).toContain('esbuild');
   expect(packages.filter((name) => !(name in manifest.dependencies))).toEqual([]);
 });
