@@ -18,7 +18,7 @@ type JanitorClient = Pick<CassandraClient, 'read' | 'write' | 'executeSerial' | 
 /** Processes one row. @returns whether it wrote anything. */
 type RowVisitor = (row: Row, now: number) => Promise<boolean>;
 
-/** Maximum rows scanned per table and call. */
+/** Maximum rows scanned per table and call. At one call a minute, a million accounts take three and a half days. */
 const ROWS_MAX = 200;
 
 /**
