@@ -1,4 +1,9 @@
-/** Merges the notices of an account's pairings, because the queue keeps only one email per account and kind. */
+/**
+ * Merges the notices of an account's pairings, because the queue keeps only one email per account and kind.
+ *
+ * A notice is lost if it expires, if it can be neither queued nor sent at once, if the dbwriter crashes before queuing
+ * it, or if no dbwriter can decrypt it any more. Two dbwriters that merge at once can each miss the other's pairing.
+ */
 
 import type { Mail, Pairings } from '../../../mail/mail.ts';
 import { PAIRING_MAIL_KIND } from '../../../storage/mail-ports.ts';
