@@ -1,6 +1,12 @@
 /**
  * Short-lived sessions, which a login creates for one purpose: to pair a phone, or to open the password history. Their
  * expiry is derived from the stored record. Uses no Node APIs, because the pages' scripts import it.
+ *
+ * The access token of a password history session has the claim `password_history_at`. The token server copies it into
+ * the Sync token, and the storage service requires it on its password history routes.
+ *
+ * An earlier release treats a password history session as an ordinary one, and issues tokens without the claim. It does
+ * not limit a pairing session's routes.
  */
 
 import { MINUTE_MS } from '../../platform/durations.ts';

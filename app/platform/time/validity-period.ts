@@ -24,8 +24,11 @@ export type ExpiryCheck = (id: string, period: ValidityPeriod) => boolean;
 /**
  * The system clock alone would accept an expired credential again whenever it is set back into the period. This check
  * therefore also gives each credential a deadline on the monotonic clock. A restart loses those deadlines, so a
- * credential from before the start counts as expired. It cannot tell a credential that it has never seen from a new one
- * with the same period: docs/design/short-lived-sessions.md lists the gaps.
+ * credential from before the start counts as expired.
+ *
+ * It cannot tell a credential that it does not remember from a new one with the same period. Setting the clock back
+ * therefore revives one that this process never saw, saw before a restart, or has forgotten. A token with a shorter
+ * lifetime than its session expires by the system clock alone, but this check still ends it with its session.
  */
 export function createExpiryCheck(now: () => number, monotonicNow = () => performance.now()): ExpiryCheck {
   const deadlines = new Map<string, number>();
