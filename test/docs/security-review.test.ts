@@ -13,14 +13,39 @@ const REQUIREMENTS = {
   16: [1, 5, 4, 3, 3],
 };
 
-test('every named test is in the linked file', () => {
-  const links = [...PAGE.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/(test\/[^)]+)\)/g)];
-  expect(links.length).toBeGreaterThan(50);
-  const missing = links.filter(
-    ([, name, file = '']) =>
-      ![`'${name}',`, `"${name}",`].some((quoted) => readFileSync(file, 'utf8').includes(quoted)),
+/** The titles of the tests that each row relies on: by section, by the row's first cell, and by test file. */
+const EVIDENCE: Record<string, Record<string, Record<string, string[]>>> = JSON.parse(
+  readFileSync('test/docs/security-evidence.json', 'utf8'),
+);
+const CITED_FILES = Object.entries(EVIDENCE).flatMap(([heading, rows]) =>
+  Object.entries(rows).flatMap(([row, files]) =>
+    Object.entries(files).map(([file, titles]) => ({ heading, row, file, titles })),
+  ),
+);
+
+test('every named test is in its file', () => {
+  expect(CITED_FILES.length).toBeGreaterThan(50);
+  const missing = CITED_FILES.flatMap(({ file, titles }) => {
+    const source = readFileSync(file, 'utf8');
+    const absent = titles.filter((title) => !source.includes(`'${title}',`) && !source.includes(`"${title}",`));
+    return absent.map((title) => `${file}: ${title}`);
+  });
+  expect(missing).toEqual([]);
+});
+
+test('every row links exactly the files whose tests are named for it', () => {
+  const linked: string[] = [];
+  for (const section of PAGE.split(/^## /m)) {
+    const [heading] = section.split('\n');
+    for (const [line, row] of section.matchAll(/^\| (.+?) \|.*$/gm)) {
+      for (const [, file] of line.matchAll(/\]\(\.\.\/\.\.\/(test\/[^)]+)\)/g))
+        linked.push(`${heading}, ${row}: ${file}`);
+    }
+  }
+  const named = CITED_FILES.filter(({ titles }) => titles.length > 0).map(
+    ({ heading, row, file }) => `${heading}, ${row}: ${file}`,
   );
-  expect(missing.map(([link]) => link)).toEqual([]);
+  expect(linked.sort()).toEqual(named.sort());
 });
 
 test('every requirement has exactly one row', () => {
