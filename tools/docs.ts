@@ -1,6 +1,6 @@
 /**
- * `npm run docs`: generates docs from the templates, the schemas and the fault-injection scenarios. `--check` only
- * verifies that they are up to date. `--prices` also updates the price table, which takes much longer.
+ * `npm run docs`: generates docs from the templates and the schemas. `--check` only verifies that they are up to
+ * date. `--prices` also updates the price table, which takes much longer.
  */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,14 +12,12 @@ import { CDK_DEPLOY_PAGE, withPlannedCommands } from './docs/cdk-deploy-page.ts'
 import { generateDocuments } from './docs/documents.ts';
 import { PRICE_TABLE, renderPriceTable } from './docs/price-table.ts';
 import { referencePages } from './docs/reference-pages.ts';
-import { renderRegionFailuresPage } from './prove/cases-page.ts';
 
 await reportConfigErrors(async () => {
   const documents: Readonly<Record<string, string>> = {
     ...(await generateDocuments(synthesizeWorkingTree())),
     ...referencePages(),
     [CDK_DEPLOY_PAGE]: withPlannedCommands(readFileSync(CDK_DEPLOY_PAGE, 'utf8')),
-    'docs/operations/region-failures.md': renderRegionFailuresPage(),
     ...(process.argv.includes('--prices') && {
       'docs/aws.md': readFileSync('docs/aws.md', 'utf8').replace(PRICE_TABLE, renderPriceTable),
     }),

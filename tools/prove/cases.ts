@@ -1,6 +1,6 @@
 /**
  * The failure matrix: the expected result of each operation (row) in each region failure case (column). `npm run prove`
- * tests every cell, and `docs/operations/region-failures.md` is generated from the matrix.
+ * tests every cell, and `docs/operations/region-failures.md` summarizes the matrix.
  *
  * A claim is a globally unique row, such as the account that owns an email address. A witness is an extra replica of
  * the claims in a third region. A region is fenced when an operator has declared it lost.
@@ -14,7 +14,6 @@ export type CellResult = 'served' | 'refused' | 'unavailable';
 /** A failure state, as seen from the region that receives the request. */
 export interface FailureCase {
   readonly name: string;
-  readonly title: string;
   /**
    * Why the other region is unreachable: a network partition (`cut`) or an outage (`lost`). Undefined if it is
    * reachable.
@@ -38,14 +37,8 @@ export const CASES: readonly FailureCase[] = [
   defineCase('itself fenced', { other: undefined, witness: true, fenced: 'this' }),
 ];
 
-function defineCase(name: string, state: Omit<FailureCase, 'name' | 'title'>): FailureCase {
-  return { name, title: formatTitle(state), ...state };
-}
-
-function formatTitle({ other, witness, fenced }: Omit<FailureCase, 'name' | 'title'>): string {
-  if (fenced === 'this') return 'this region is fenced';
-  const failure = other === 'cut' ? 'partition' : 'other region lost';
-  return `${failure}, ${witness ? 'witness' : 'no witness'}, ${fenced === undefined ? 'not fenced' : 'fenced'}`;
+function defineCase(name: string, state: Omit<FailureCase, 'name'>): FailureCase {
+  return { name, ...state };
 }
 
 /**
@@ -57,7 +50,7 @@ function formatTitle({ other, witness, fenced }: Omit<FailureCase, 'name' | 'tit
  * Rejections need confirmation because local data may lag behind the other region. While the other region is fenced,
  * the service rejects based on local data alone.
  */
-export type RequiredQuorum = 'region' | 'majority' | 'claim-confirmed' | 'rows-confirmed';
+type RequiredQuorum = 'region' | 'majority' | 'claim-confirmed' | 'rows-confirmed';
 
 interface CaseOperation {
   readonly name: OperationName;

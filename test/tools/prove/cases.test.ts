@@ -1,9 +1,8 @@
-/** Tests that the region failure matrix is complete and matches its generated page. */
+/** Tests that the region failure matrix is complete and matches its summary in the manual. */
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { CASES, expectedResult, OPERATIONS } from '../../../tools/prove/cases.ts';
-import { renderRegionFailuresPage } from '../../../tools/prove/cases-page.ts';
+import { CASES, expectedMysqlResult, expectedResult, OPERATIONS } from '../../../tools/prove/cases.ts';
 import { EXPECTED_ERRNOS, OPERATION_REQUESTS } from '../../../tools/prove/services/operation-requests.ts';
 
 const nameOf = ({ name }: { name: string }) => name;
@@ -56,6 +55,43 @@ describe('the failure matrix', () => {
   });
 });
 
-test('docs/operations/region-failures.md is up to date (run npm run docs)', () => {
-  expect(readFileSync('docs/operations/region-failures.md', 'utf8')).toBe(renderRegionFailuresPage());
+describe('docs/operations/region-failures.md', () => {
+  const page = readFileSync('docs/operations/region-failures.md', 'utf8');
+
+  /** What the page must say about an operation, whether the other region is cut off or lost. */
+  const cellOf = (operation: (typeof OPERATIONS)[number], witness: boolean) => {
+    const cases = CASES.filter((one) => one.witness === witness && one.fenced !== 'this');
+    const failing = cases.filter((one) => expectedResult(operation, one) === 'unavailable');
+    const unfenced = cases.filter((one) => one.fenced === undefined);
+    if (failing.length === 0) return 'works';
+    if (failing.length === cases.length) return '**503**';
+    expect(failing).toEqual(unfenced);
+    return '**503** until you set a fence';
+  };
+
+  test.each([
+    ['region', 'stay signed in, sign in or out, manage devices'],
+    ['majority', 'sign up, verify an address, change or reset a password, delete an account'],
+    ['claim-confirmed', 'reject a wrong password or an unknown address'],
+    ['rows-confirmed', 'reject a token that this region has never seen'],
+  ])('has the results on Cassandra of the operations that need the quorum "%s"', (quorum, label) => {
+    const operations = OPERATIONS.filter((operation) => operation.quorum === quorum);
+    const rows = operations.map(
+      (operation) => `| ${label} | ${cellOf(operation, true)} | ${cellOf(operation, false)} |`,
+    );
+    const documented = page.split('\n').filter((line) => line.startsWith(`| ${label} |`));
+    expect(documented).toHaveLength(1);
+    expect([...new Set(rows)]).toEqual(documented);
+  });
+
+  test('has the results on MySQL, with and without the writer', () => {
+    const served = (hasWriter: boolean) =>
+      OPERATIONS.filter((operation) => expectedMysqlResult(operation, { hasWriter }) === 'served').map(nameOf);
+    expect(OPERATIONS.map((operation) => expectedMysqlResult(operation, { hasWriter: true }))).not.toContain(
+      'unavailable',
+    );
+    expect(page).toContain("| the replica's region | none |");
+    expect(served(false)).toEqual(['poll the status of session and e-mail', 'sign a certificate', 'start a service']);
+    expect(page).toContain('Signed-in users keep syncing. Sign-ins, sign-ups and all other writes get **503**');
+  });
 });

@@ -1,4 +1,7 @@
-/** MySQL scenarios `cut` and `region.lost`: every operation must behave as the failure matrix (`cases.ts`) says. */
+/**
+ * MySQL scenarios `cut` and `region.lost`: every operation must behave as the failure matrix (`cases.ts`) says.
+ * For about seven seconds after a partition starts, a request waits for one or two timeouts before its 503.
+ */
 
 import { expectedMysqlResult } from '../cases.ts';
 import { type Finding, resultFromFindings, type Scenario, type ScenarioContext } from '../scenario.ts';
