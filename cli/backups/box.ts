@@ -11,7 +11,10 @@ import { confirmByName, type Prompt } from '../project/this-process.ts';
 import { type BoxResult, DEFINE_RUN_CLI, runScriptOnBox } from '../remote/box.ts';
 import { type BoxBackup, findBackup, listBoxBackups } from './box-bucket.ts';
 
-/** Twice the estimate for the largest box, in docs/operations/backups-on-aws.md. SSM allows 48 hours. */
+/**
+ * Twice the estimate for the largest box, in docs/operations/backups-on-aws.md. SSM allows 48 hours.
+ * The estimates add three writes of the data for a backup, and one for a restore, to the measured reads.
+ */
 const RESTORE_TIMEOUT_SECONDS = 20 * 3600;
 
 /**
@@ -121,6 +124,7 @@ async function runRestore(
 ): Promise<void> {
   const args = [backup.url];
   if (!allowAccountRollback) args.push('--keep-accounts');
+  // A box with an older image rejects these options, and restarts unchanged.
   if (keepPasswords !== undefined) args.push(keepPasswords ? '--keep-passwords' : '--no-keep-passwords');
   if (json) args.push('--json');
 
