@@ -1,6 +1,7 @@
 /**
  * Reads which storage node a user is assigned to, from the local Cassandra data center. A region that returns from
  * an outage may have missed an evacuation, so an assignment to a node that is marked down is confirmed globally.
+ * That does not cover a region that is still cut off, its first seconds back, or a node that is no longer marked down.
  */
 
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../../domain/assignments/services.ts';
