@@ -1,6 +1,9 @@
-/** Estimates how long a move or restore pauses writes. docs/operations/store-move.md states the basis of these numbers. */
+/** Estimates how long a move or restore pauses writes. */
 
-/** Session Manager's plugin sleeps after each packet, so neither a closer host nor a larger instance helps. */
+/**
+ * Session Manager's plugin sleeps after each packet, so neither a closer host nor a larger instance helps.
+ * Others have measured this rate: https://github.com/aws/amazon-ssm-agent/issues/664
+ */
 const TUNNEL_BYTES_PER_SECOND = 700_000;
 /** The average of accounts, sessions, devices and Sync users. */
 const ROW_BYTES = 500;

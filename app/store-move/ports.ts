@@ -64,7 +64,10 @@ export interface SyncMove {
   tunneledBytes(): number;
   /** Returns the target's nodes as they were before the move. @throws Error if the first is not registered. */
   nodesOf(marker: MoveMarker): Promise<Pick<MoveMarker, 'syncNode' | 'otherSyncNodes'>>;
-  /** Deletes the data and revokes the tokens of the target's users, because the source may use the same uids. */
+  /**
+   * Deletes the data and revokes the tokens of the target's users, because the source may use the same uids.
+   * A moved user who has such a uid cannot sync for five minutes.
+   */
   eraseTargetUsers(): Promise<void>;
   /** Returns a view of the source in which the target's node replaces the box's node. */
   relocate(marker: MoveMarker): Promise<ExportPort>;
