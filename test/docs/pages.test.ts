@@ -64,18 +64,19 @@ test('every page and heading that a message or an alarm of version 0.4.0 or late
   expect(links.filter((link) => !isInManual(link))).toEqual([]);
 });
 
-/** The npm scripts that neither a page nor a tool's source describes. */
+/** The npm scripts that no page describes. */
 const OTHER_SCRIPTS = [
   // npm runs these two when it packs the package.
   'prepare',
   'postpack',
   // Builds `client-dist/`, which is committed so that the client needs no install scripts.
   'client',
+  // The CDK CLI with the app of the stacks that bake images, bin/release.ts.
+  'cdk:release',
 ];
 
-test('every npm script is described by a page, by the source of a tool, or by the --help of its command', () => {
-  const tools = globSync('{bin,tools}/**/*.ts').map((file) => readFileSync(file, 'utf8'));
-  const text = [...texts.values(), ...tools].join('\n');
+test('every npm script is described by a page, or by the --help of its command', () => {
+  const text = [...texts.values()].join('\n');
   const isCommand = (script: string) => scriptCommands[script]?.endsWith(`cli/picl-idp.ts ${script}`);
   const isNamed = (script: string) => new RegExp(`npm (run )?${script}(?![\\w:])`).test(text);
   const undescribed = scripts.filter((script) => !isCommand(script) && !isNamed(script));

@@ -64,6 +64,11 @@ test('matches the example in docs/aws/review.md: larger webheads and smaller Cas
       '```',
     ],
   });
+  const quotaWarning = (text: string) =>
+    sectionsOf(text)
+      ['May fail']?.[0]?.split(': ')[1]
+      ?.replace(/\d{2,}/g, 'N');
+  expect(quotaWarning(example)).toBe(quotaWarning(reviewText(PROD, SYNTHESIZED.largerWebheads)));
   expect(reviewText(PROD, SYNTHESIZED.largerWebheads).split('## May fail')[0]).toBe(example.split('## May fail')[0]);
 });
 
