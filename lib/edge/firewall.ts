@@ -157,7 +157,7 @@ export class Firewall extends Construct {
   }
 }
 
-// Not verified on AWS: that the reputation list has no address in `rateLimitExempt`, which this rule does not exempt.
+// Not verified on AWS: that no address of `rateLimitExempt` is on AWS's reputation list, which applies to them too.
 // If those users get 403, add an IP set to the exemptions.
 function knownAttackers(exemptions: readonly CfnWebACL.StatementProperty[]): CfnWebACL.RuleProperty {
   const paths = PATHS_FOR_ANY_REPUTATION.map((path) => matchPath('EXACTLY', path));

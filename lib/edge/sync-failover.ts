@@ -64,6 +64,7 @@ export class SyncFailover extends Construct {
     this.certificateArn = certificateArn;
     secondary.addResourceDependency(attachment);
     // An instance that does not know the other node's name responds to that node's tokens with 401.
+    //
     // Not verified on AWS: that the group is complete only after its instance refresh. If not, the record comes early,
     // but only for a new node's name, which has no users yet.
     secondary.addResourceDependency(cluster.autoScalingGroup);

@@ -1,5 +1,6 @@
 /**
  * Benchmarks of synthesizing all environments, through the CDK CLI and with the app alone. Each times a whole process.
+ * Validation also starts and runs the CDK's validator.
  */
 
 import { existsSync } from 'node:fs';
@@ -17,9 +18,6 @@ const WITHOUT_VALIDATION = { CDK_VALIDATION: 'false' };
 /** The baseline: loading aws-cdk-lib. The library loads its modules lazily, so every export is accessed. */
 const LOAD_LIBRARY_SCRIPT = "Object.values(require('aws-cdk-lib'))";
 
-/**
- * In all three rows, the app synthesizes every sample environment. Validation also starts and runs the CDK's validator.
- */
 export const synthCold: Benchmark = createCliBenchmark('synth.cold', 2.2, WITHOUT_VALIDATION);
 export const synthValidated: Benchmark = createCliBenchmark('synth.validated', 5, {});
 

@@ -14,8 +14,8 @@ import { openTokenEnvironment, type TokenServer } from './environment.ts';
 const WARM_UP_MS = 20_000;
 
 /**
- * Profile on the EPYC host: the query takes 18 % of the thread's time, the signature check 15 % and the socket write 15
- * %, and the baseline has them too. No function of ours takes more than about 2 %.
+ * Profile on the EPYC host: the query takes 18 % of the thread's time, the signature check 15 % and the socket write
+ * 15 %, and the baseline has them too. No function of ours takes more than about 2 %.
  */
 export const tokenOAuth: Benchmark = {
   name: 'token.oauth',
