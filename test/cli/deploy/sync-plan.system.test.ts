@@ -68,7 +68,13 @@ test('the load balancer loses its deletion protection before its stack is delete
 test('a rollback of the release that added Sync storage leaves its stacks alone', () => {
   const { stacks, obstacles } = rollback(EAST, NONE);
   expect(obstacles).toEqual([]);
-  expect(stacks.map(({ name }) => name)).toEqual(['prod-us-west-2-services', 'prod-us-east-1-services']);
+  // The monitoring stacks first lose the alarms on Sync metrics, which the older release is not known to publish.
+  expect(stacks.map(({ name }) => name)).toEqual([
+    'prod-us-east-1-monitoring',
+    'prod-us-west-2-monitoring',
+    'prod-us-west-2-services',
+    'prod-us-east-1-services',
+  ]);
 });
 
 test('a rollback to a node that is gone is refused', () =>
