@@ -270,9 +270,9 @@ interface OneTimeTokenOperations {
   createOneTimeToken(token: OneTimeTokenRecord, options: { normalizedEmail: string }): Promise<void>;
   /**
    * Returns the `createdAt` of the newest `passwordForgotToken` that is neither used nor revoked, or null if there is
-   * none. It may have expired. Cassandra lacks this operation, because it cannot find these tokens by account.
+   * none. It may have expired. Cassandra returns undefined, because it cannot find these tokens by account.
    */
-  newestForgotTokenAt?(account: { readonly uid: Hex; readonly generation: number }): Promise<number | null>;
+  newestForgotTokenAt(account: { readonly uid: Hex; readonly generation: number }): Promise<number | null | undefined>;
   /** Consumes a token. If callers race, at most one gets true. */
   takeOneTimeToken(kind: OneTimeTokenKind, storedId: Hex, options: { deadAt: number }): Promise<boolean>;
   /**

@@ -70,6 +70,7 @@ export function createCassandraStore({
     ...createLimitOperations(context),
     ...createMailOperations(context),
     ...createFeedLease(context),
+    newestForgotTokenAt: async () => undefined,
     emailsAfter: (after, limit, containing = []) => findAccountKeys(context, { after, limit, containing }),
     eventsAfter: (cursor, limit) => feed.after(cursor, limit),
     skipLostUids: (backupAt) =>

@@ -143,8 +143,8 @@ describe.each(EMPTY_STORES)('%s', (storeName, open) => {
         foreign.account,
       );
       await store.createOneTimeToken(tokenOf('accountResetToken', 4, own.account, { createdAt: LATER }), own.account);
-      expect(await store.newestForgotTokenAt?.(own.account)).toBe(CREATED_AT);
-      expect(await store.newestForgotTokenAt?.({ ...own.account, generation: LATER })).toBeNull();
+      expect(await store.newestForgotTokenAt(own.account)).toBe(CREATED_AT);
+      expect(await store.newestForgotTokenAt({ ...own.account, generation: LATER })).toBeNull();
     });
 
   test('a confirming read returns the record that it names, without the secrets', async () => {

@@ -52,7 +52,7 @@ export async function findLinkExpiry(
   { store, now }: CommandContext,
   account: AccountRecord,
 ): Promise<number | null | undefined> {
-  const createdAt = await store.newestForgotTokenAt?.(account);
+  const createdAt = await store.newestForgotTokenAt(account);
   if (createdAt === undefined || createdAt === null) return createdAt;
   // This holds for an invitation too, because its token is postdated.
   const expiresAt = createdAt + RESET_LIFETIME_MS;
