@@ -9,40 +9,31 @@ import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { countWrongAttempt, findConfirmed } from '../../../domain/accounts/email-change.ts';
 import { mailboxOf, needsCode, openSecurity, type Security, sealSecurity } from '../../../domain/accounts/security.ts';
 import type { Mail } from '../../../mail/mail.ts';
-import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { parentTokenId } from '../../../storage/token-codec.ts';
 import { auditSecurityChange } from '../command-audit.ts';
 import { signOutEvent } from './account-events.ts';
 import type { CommandContext } from './context.ts';
 import { findAddressClaim } from './email-codes.ts';
-import { nextPassword, wrapAgain } from './password-set.ts';
-import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
+import { authenticatePasswordChange, nextPassword, wrapAgain } from './password-set.ts';
+import { findSessionById } from './proofs.ts';
 import { notifyOfWrite, tryQueueAsAddressed } from './queue-mail.ts';
-import { isRecentSignIn, securityEvent } from './security-record.ts';
-
-/** Attempts when the security record changes concurrently, as in a burst of wrong codes. */
-const ATTEMPTS_MAX = 12;
+import { isRecentSignIn, retryOnConflict, securityEvent } from './security-record.ts';
 
 type Input = CommandInput<'changeEmail'>;
 type Outcome = CommandOutcome<'changeEmail'>;
 
 export async function changeEmail(context: CommandContext, input: Input): Promise<Outcome> {
   if (!(await context.store.canChangeEmail())) return { outcome: 'not-supported' };
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const outcome = await tryChangeEmail(context, input);
-    if (outcome !== 'conflict') return outcome;
-  }
-  throw new StoreUnavailable(`the account was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+  return retryOnConflict<Outcome>(() => tryChangeEmail(context, input));
 }
 
 /** Each write is conditional on the record that was checked, so concurrent requests cannot guess uncounted. */
 async function tryChangeEmail(context: CommandContext, input: Input): Promise<Outcome | 'conflict'> {
   const { store, keyring, now } = context;
-  const { proof, request, email, codes } = input;
-  const auth = await authenticateOneTimeToken(context, 'changeEmail', { kind: 'passwordChangeToken', proof, request });
-  const account = auth && (await store.confirmedAccount(auth.account, request));
-  if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
+  const { email, codes } = input;
+  const account = (await authenticatePasswordChange(context, 'changeEmail', input))?.account;
+  if (account === undefined) return { outcome: 'invalid-token' };
   const session = (await findSessionById(context, input))?.token;
   if (session?.uid !== account.uid) return { outcome: 'invalid-token' };
   const security = openSecurity(account, keyring);

@@ -11,10 +11,7 @@ import { passwordEvent, signOutEvent } from './account-events.ts';
 import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { withNotices } from './queue-mail.ts';
-import { securityEvent, updateSecurity } from './security-record.ts';
-
-/** Attempts when the password or the security record changes concurrently, as in a burst of wrong codes. */
-const ATTEMPTS_MAX = 12;
+import { retryOnConflict, securityEvent, updateSecurity } from './security-record.ts';
 
 /** `not-enabled`: the operator has not run `picl-idp cluster enable-account-security` yet. */
 type ActionOutcome = 'changed' | 'unchanged' | 'unknown-account' | 'not-enabled';
@@ -64,16 +61,14 @@ interface Revocation {
 }
 
 /** Writes the generation and the security record together, so that no failure leaves a locked account signed in. */
-async function revokeAll(context: CommandContext, key: AccountKey, revocation: Revocation): Promise<ActionOutcome> {
+function revokeAll(context: CommandContext, key: AccountKey, revocation: Revocation): Promise<ActionOutcome> {
   const { store } = context;
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+  return retryOnConflict<ActionOutcome>(async () => {
     const account = await store.confirmedAccount(key, OPERATOR);
     if (account === undefined) return 'unknown-account';
     if (account.sealedSecurity === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
-    const outcome = await tryRevokeAll(context, account, revocation);
-    if (outcome !== 'conflict') return outcome;
-  }
-  throw new StoreUnavailable(`the account was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+    return tryRevokeAll(context, account, revocation);
+  });
 }
 
 async function tryRevokeAll(

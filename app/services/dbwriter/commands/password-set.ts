@@ -19,7 +19,7 @@ import { type CommandContext, CommandRefused } from './context.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { notifyOfNewDevice } from './new-device-notice.ts';
 import { issueKeyFetchToken, issueOneTimeToken } from './new-tokens.ts';
-import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
+import { authenticateOneTimeToken, findSessionById, type SignedRequest } from './proofs.ts';
 import { type Notices, withNotices } from './queue-mail.ts';
 import { authorizeReset, markRecoveryKeyUsed, removeUsedRecoveryKey, tryRemoveRecoveryKey } from './recovery-key.ts';
 import { authorizePasswordAction, findSecurityRejection, isRecentSignIn } from './security-record.ts';
@@ -30,7 +30,7 @@ const KEY_BYTES = 32;
 type PasswordSetCommands = Pick<AccountWriter, 'startPasswordChange' | 'finishPasswordChange' | 'resetAccount'>;
 
 export function createPasswordSet(context: CommandContext): PasswordSetCommands {
-  const { limits, store } = context;
+  const { limits } = context;
   return {
     startPasswordChange: async (input) => {
       const auth = await authorizePasswordAction(context, 'startPasswordChange', input);
@@ -51,15 +51,9 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
     },
 
     finishPasswordChange: async (input) => {
-      const auth = await authenticateOneTimeToken(context, 'finishPasswordChange', {
-        kind: 'passwordChangeToken',
-        proof: input.proof,
-        request: input.request,
-      });
-      // The token may predate the second factor, or come from a region that had not received it yet.
-      const account = auth && (await store.confirmedAccount(auth.account, input.request));
-      if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
-      const { token } = auth;
+      const auth = await authenticatePasswordChange(context, 'finishPasswordChange', input);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { token, account } = auth;
       const session = await findSessionById(context, input);
       const rejection = findSecurityRejection(context, account, session?.token);
       if (rejection !== undefined) return rejection;
@@ -79,6 +73,19 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
 
     resetAccount: (input) => resetAccount(context, input),
   };
+}
+
+/** Returns the valid password change token that signed a request, and its account as all regions have it. */
+export async function authenticatePasswordChange(
+  context: CommandContext,
+  command: 'finishPasswordChange' | 'changeEmail',
+  { proof, request }: SignedRequest,
+) {
+  const auth = await authenticateOneTimeToken(context, command, { kind: 'passwordChangeToken', proof, request });
+  // The token may predate the second factor, or come from a region that had not received it yet.
+  const account = auth && (await context.store.confirmedAccount(auth.account, request));
+  if (auth === undefined || account?.generation !== auth.token.generation) return undefined;
+  return { token: auth.token, account };
 }
 
 async function resetAccount(

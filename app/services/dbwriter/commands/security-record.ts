@@ -67,6 +67,15 @@ export async function updateSecurity<const Result>(
   throw new StoreUnavailable(`the security record was modified concurrently ${ATTEMPTS_MAX} times: try again`);
 }
 
+/** Repeats a read and its conditional write while the password or the security record changes concurrently. */
+export async function retryOnConflict<Result>(attempt: () => Promise<Result | 'conflict'>): Promise<Result> {
+  for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts += 1) {
+    const result = await attempt();
+    if (result !== 'conflict') return result;
+  }
+  throw new StoreUnavailable(`the account was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+}
+
 /** The event from which a restore reapplies a record. */
 export function securityEvent(change: { uid: string; at: number }, { minGeneration }: Security, sealed: string) {
   return {
