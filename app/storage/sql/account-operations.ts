@@ -240,12 +240,19 @@ async function revokeTokens(
     .where('uid', '=', uid)
     .where('deadAt', 'is', null)
     .execute();
+  await revokeOneTimeTokens(transaction, { uid, deadAt });
+  await transaction.deleteFrom('devices').where('uid', '=', uid).execute();
+  await transaction.deleteFrom('deviceCommands').where('uid', '=', uid).execute();
+}
+
+export async function revokeOneTimeTokens(
+  transaction: Transaction<Tables>,
+  { uid, deadAt }: { uid: string; deadAt: number },
+): Promise<void> {
   await transaction
     .updateTable('oneTimeTokens')
     .set({ deadAt })
     .where('uid', '=', uid)
     .where('deadAt', 'is', null)
     .execute();
-  await transaction.deleteFrom('devices').where('uid', '=', uid).execute();
-  await transaction.deleteFrom('deviceCommands').where('uid', '=', uid).execute();
 }

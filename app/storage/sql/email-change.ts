@@ -2,7 +2,7 @@
 
 import type { Transaction } from 'kysely';
 import type { AccountStore, EmailChange } from '../ports.ts';
-import { softDeleteAccount } from './account-operations.ts';
+import { revokeOneTimeTokens, softDeleteAccount } from './account-operations.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { appendEvents } from './events.ts';
 import type { Tables } from './schema.ts';
@@ -58,12 +58,7 @@ async function applyChange(
     .where('generation', '=', seenGeneration)
     .where('deadAt', 'is', null)
     .execute();
-  await transaction
-    .updateTable('oneTimeTokens')
-    .set({ deadAt: generation })
-    .where('uid', '=', uid)
-    .where('deadAt', 'is', null)
-    .execute();
+  await revokeOneTimeTokens(transaction, { uid, deadAt: generation });
   await appendEvents(transaction, context, events);
   return 'set';
 }
