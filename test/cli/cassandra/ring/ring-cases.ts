@@ -75,7 +75,7 @@ export function ringCases(theRing: () => TestCluster): void {
         expect(status.code).toBe(1);
         expect(status.stdout).toMatch(/: 1 of 2 Cassandra nodes are healthy\n/);
         expect(status.stdout).toContain(
-          'ring-2 is unhealthy: its process is not running: docs/runbook.md, Cassandra node is down',
+          'ring-2 is unhealthy: its process is not running: docs/runbook.md, Cassandra node is down; a new node is started by npx picl-idp cluster init --ring',
         );
         const { code, stderr } = await ring('roll', '--node', 'ring-1', '--yes');
         expect({ code, stderr }).toEqual({
