@@ -6,14 +6,12 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { findJava } from '../../app/box/cassandra/java.ts';
 import { CASSANDRA } from '../../lib/image/pins.ts';
 import { fetchJars } from '../project/maven-jars.ts';
 import { cacheFolder as cacheFolderOf } from '../project/user-folders.ts';
 
 const POM = 'cli/cassandra/pom.xml';
-
-/** The Java versions that Cassandra 5.0 supports. */
-const JAVA_VERSIONS = ['11', '17'];
 
 interface SearchOptions {
   /** The project root. @default the working directory */
@@ -27,10 +25,8 @@ interface SearchOptions {
  * jars are cached.
  */
 export function missingForCassandra({ root, environment = process.env }: SearchOptions = {}): readonly string[] {
-  const version = javaVersion(environment);
-  const missing: string[] = [];
-  if (version === undefined) missing.push('java 11 or 17 (Debian: openjdk-17-jre-headless)');
-  else if (!JAVA_VERSIONS.includes(version)) missing.push(`java 11 or 17, got ${version}`);
+  const java = findJava({ environment });
+  const missing = java.missing === undefined ? [] : [java.missing];
   if (!hasCassandra({ root }) && spawnSync('mvn', ['--version'], { env: environment }).error !== undefined) {
     missing.push('mvn (Debian: maven)');
   }
@@ -40,12 +36,6 @@ export function missingForCassandra({ root, environment = process.env }: SearchO
 /** Whether the jars are cached, so that `fetchCassandra` needs no network. */
 export function hasCassandra({ root = process.cwd() }: { readonly root?: string | undefined } = {}): boolean {
   return existsSync(jarsFolder(cacheFolderOf(root), CASSANDRA.version));
-}
-
-/** Returns the major Java version (`8` for 1.8), or undefined if Java is missing. */
-function javaVersion(env: NodeJS.ProcessEnv): string | undefined {
-  const { error, stderr } = spawnSync('java', ['-version'], { encoding: 'utf8', env });
-  return error === undefined ? /version "(?:1\.)?(\d+)/.exec(stderr)?.[1] : undefined;
 }
 
 interface FetchOptions extends SearchOptions {

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
+import { findJava } from '../../app/box/cassandra/java.ts';
 import { findPorts } from '../../app/box/network/ports.ts';
 import { fetchJars } from '../../cli/project/maven-jars.ts';
 import { cacheFolder } from '../../cli/project/user-folders.ts';
@@ -62,7 +63,8 @@ export async function startOpenSearch(folder: string): Promise<OpenSearch> {
     http: { from: FIRST_PORT + Math.floor(Math.random() * PORT_OFFSET_RANGE) },
   });
   const server = spawn(
-    'java',
+    // OpenSearch 2 supports the same Java versions as Cassandra.
+    findJava().program,
     [
       `-Xms${HEAP_SIZE}`,
       `-Xmx${HEAP_SIZE}`,

@@ -26,6 +26,7 @@ import { type Child, startChild } from '../../platform/process/child.ts';
 import { enableSecurity } from '../../storage/cassandra/security-gate.ts';
 import { makePrivate } from '../data-folder/data-folder.ts';
 import { STOP_TIMEOUT_MS, startDatabase, stopLeftoverDatabase } from '../processes/database-process.ts';
+import { findJava } from './java.ts';
 import { type BoxCassandraSecrets, openCassandraSecrets } from './secrets.ts';
 
 /** Connection settings for the services. */
@@ -87,12 +88,13 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
   await stopLeftoverDatabase(`@${argumentsFile}`);
   const secrets = await openCassandraSecrets(secretsFolder, ADDRESS);
   await writeConfiguration(configurationFolder, renderNode(description, secrets.node, { now: Date.now() }));
+  const java = findJava().program;
   let hasBeenReady = false;
   const child = startChild({
     name: 'cassandra',
     start: () => {
       removeEmptySegments(description.dataFolder);
-      return startDatabase(['java', `@${argumentsFile}`], output);
+      return startDatabase([java, `@${argumentsFile}`], output);
     },
     log,
     isFatalExit: () => !hasBeenReady,

@@ -33,7 +33,7 @@ const startOnCassandra = (dataFolder?: string) =>
   });
 const clientOf = ({ accountsUrl }: TestBox) => createAccountsClient({ url: accountsUrl });
 const cassandraOf = async (box: TestBox) =>
-  (await box.processes()).filter(({ command }) => command.startsWith('java ')).map(({ pid }) => pid);
+  (await box.processes()).filter(({ command }) => /^(\S*\/)?java /.test(command)).map(({ pid }) => pid);
 const secretsOf = async ({ dataFolder }: TestBox) => (await readdir(join(dataFolder, 'secrets'))).sort();
 
 describeRingNode('a box with --store cassandra', () => {

@@ -66,9 +66,7 @@ test("reports a Maven failure with Maven's output and the prerequisites", async 
   expect(readdirSync(join(folder, 'cache', 'cassandra-5.0.9'))).toEqual([]);
 });
 
-test('reports a missing or unsupported Java version', () => {
-  const missing = () => missingForCassandra({ environment: { PATH: folder } });
-  expect(missing()).toContain('java 11 or 17 (Debian: openjdk-17-jre-headless)');
-  writeFileSync(join(folder, 'java'), '#!/bin/sh\necho \'openjdk version "21.0.2" 2024-01-16\' >&2\n', { mode: 0o755 });
-  expect(missing()).toContain('java 11 or 17, got 21');
+test('reports a missing Java', () => {
+  const missing = missingForCassandra({ environment: { PATH: folder } });
+  expect(missing).toContain('java 11 or 17 (Debian: openjdk-17-jre-headless)');
 });

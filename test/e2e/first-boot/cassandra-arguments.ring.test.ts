@@ -9,6 +9,7 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { findJava } from '../../../app/box/cassandra/java.ts';
 import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { DEFAULT_SUPERUSER } from '../../../app/cassandra/admin/sessions.ts';
 import { writeJoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
@@ -54,7 +55,7 @@ describeRing("a Cassandra node with production's arguments", () => {
     for (const name of ['configuration', 'data', 'logs']) await mkdir(join(folder, name));
     await writeJoinMode(join(folder, 'data'), 'new');
     expect(await cassandraNode('configuration', 'render')).toMatchObject({ code: 0 });
-    java = startOnNode(['java', `@${join(folder, 'configuration/java-arguments')}`]);
+    java = startOnNode([findJava().program, `@${join(folder, 'configuration/java-arguments')}`]);
     javaOutput = readOutput(java);
     const isServing = async () => (await readLog()).includes('Startup complete');
     if (await becomesReady(java, isServing, START_TIMEOUT_MS)) return;

@@ -1,5 +1,6 @@
 /** The command that starts a test node's JVM, tuned for seven nodes that share a few cores. */
 
+import { findJava } from '../../../app/box/cassandra/java.ts';
 import { QUICK_START } from '../../../app/cassandra/node/configuration/java-arguments.ts';
 
 /**
@@ -19,7 +20,7 @@ export function javaCommand({ folder, argumentsFile }: { folder: string; argumen
   return [
     ...withTimerSlack,
     ...killedWithSupervisor,
-    'java',
+    findJava().program,
     ...QUICK_JVM_FLAGS,
     // Java unpacks libraries into its temp directory, and leaves them there when it is killed.
     `-Djava.io.tmpdir=${folder}`,

@@ -8,6 +8,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from '@jest/globals';
+import { findJava } from '../../../../../app/box/cassandra/java.ts';
 import { logbackXml } from '../../../../../app/cassandra/node/configuration/logback.ts';
 import { fetchCassandra } from '../../../../../cli/cassandra/jars.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
@@ -39,7 +40,9 @@ beforeAll(async () => {
 async function writeLines(from: number, to: number): Promise<string> {
   const settings = ['-cp', `${jars}/*`, `-Dlogback.configurationFile=${join(folder, 'logback.xml')}`];
   const env = { PATH: process.env['PATH'], LOGS_DIRECTORY: join(folder, 'logs') };
-  const { stdout } = await run('java', [...settings, join(folder, 'Lines.java'), `${from}`, `${to}`], { env });
+  const { stdout } = await run(findJava().program, [...settings, join(folder, 'Lines.java'), `${from}`, `${to}`], {
+    env,
+  });
   return stdout;
 }
 
