@@ -77,7 +77,7 @@ test('the error for a missing python3 says what to install', async () => {
   const start = startMoto();
   process.env['PATH'] = path;
   await expect(start).rejects.toThrow(
-    'moto 5.2.5 did not start: it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) ' +
+    'moto 5.2.7 did not start: it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) ' +
       'and PyPI on its first start. Output:\nspawn python3 ENOENT',
   );
 });

@@ -11,7 +11,7 @@ import { installEnvironment } from '../test-environment.ts';
 // A hand-written stub would only confirm our own assumptions about AWS. Moto parses real SDK requests, keeps state
 // between calls, rejects invalid requests, and is checked against AWS by many users. Its gaps are documented in the
 // tests that they affect.
-const MOTO_VERSION = '5.2.5';
+const MOTO_VERSION = '5.2.7';
 
 /** Timeout of the first start, which installs moto from PyPI. Use it as the `beforeAll` timeout. */
 export const MOTO_START_TIMEOUT_MS = 300_000;
