@@ -1,7 +1,7 @@
 # All services in one container. docs/self-hosting/self-hosting.md shows how to run it.
 
-# Any glibc image with Node 24 and npm, for amd64 or arm64.
-ARG BASE_IMAGE=docker.io/library/node:24-bookworm-slim
+# Any glibc image with Node 26 and npm, for amd64 or arm64.
+ARG BASE_IMAGE=docker.io/library/node:26-bookworm-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src

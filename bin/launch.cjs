@@ -25,7 +25,7 @@ const bundle = resolve('.build', `${basename(entry, '.ts')}.cjs`);
 const partFile = `${bundle}.${process.pid}`;
 try {
   // CommonJS loads CDK modules lazily, which halves the synthesis time.
-  const options = { bundle: true, platform: 'node', target: 'node24', format: 'cjs', packages: 'external' };
+  const options = { bundle: true, platform: 'node', target: 'node26', format: 'cjs', packages: 'external' };
   buildSync({ ...options, entryPoints: [entry], outfile: partFile, logLevel: 'error' });
 } catch {
   // esbuild has printed the errors.

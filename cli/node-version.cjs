@@ -1,6 +1,6 @@
 /** Checks the Node version before any tool loads. An older Node would fail with an unhelpful syntax error. */
 
-const NODE_MAJOR = 24;
+const NODE_MAJOR = 26;
 
 if (Number(process.versions.node.split('.')[0]) < NODE_MAJOR) {
   process.stderr.write(

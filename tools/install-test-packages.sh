@@ -31,7 +31,7 @@ packages=(
 # Only the parts that use these install them.
 for part in "$@"; do
   case $part in
-  arm64) packages+=(qemu-user libc6-arm64-cross libstdc++6-arm64-cross golang-go) ;;
+  arm64) packages+=(qemu-user libc6-arm64-cross libstdc++6-arm64-cross libatomic1-arm64-cross golang-go) ;;
   docker) packages+=(restic sudo) ;;
   vm-*) packages+=(qemu-system-x86 dnsmasq-base e2fsprogs) ;;
   esac

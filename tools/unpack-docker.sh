@@ -40,6 +40,6 @@ collect debian-13/usr cli-plugins docker-compose docker-buildx
 collect conda/bin caddy caddy
 
 # The root file system of both stand-in images. The public Caddy image has BusyBox's nc.
-bootstrap --variant=essential --include=libstdc++6,libcap2-bin,netcat-openbsd bookworm result/debian.tar
+bootstrap --variant=essential --include=libatomic1,libstdc++6,libcap2-bin,netcat-openbsd bookworm result/debian.tar
 
 mv result "$folder"

@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       # The release, the commands and the libraries contain no development dependency.
       - run: npm audit --package-lock-only --omit=dev --audit-level=high

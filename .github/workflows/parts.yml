@@ -102,7 +102,7 @@ jobs:
       # The tests need Debian's browsers, and create network namespaces and mounts.
       # With cgroup v2, their Docker engine can create cgroups only below the host's root.
       # That engine keeps its data in /tmp, and its overlay2 driver does not work on the container's own overlayfs.
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size=4g --cgroupns=host --volume /tmp
     steps:
       - uses: actions/checkout@v5

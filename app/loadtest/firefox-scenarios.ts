@@ -36,7 +36,7 @@ export async function createFirefoxScenarios(
   };
   const byUid = new Map(Array.from({ length: devicesMax }, pickAccount).map((account) => [account.uid, account]));
   const devices: Device[] = [];
-  for (const waiting = [...byUid.values()]; waiting.length > 0; ) {
+  for (const waiting = [...byUid.values()]; waiting.length > 0;) {
     const batch = waiting.splice(0, SIGN_IN_CONCURRENCY);
     devices.push(...(await Promise.all(batch.map((account) => prepare('device sign-in', () => signIn(account))))));
   }

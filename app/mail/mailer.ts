@@ -64,6 +64,16 @@ export function toNodemailerMessage({ to, headers, ...mail }: RenderedMail) {
   return { ...mail, to: { name: '', address: to }, headers: { ...headers } };
 }
 
+/**
+ * nodemailer rejects some addresses that an account can have, such as one that starts with a dot, before it contacts
+ * the server. @returns undefined for any other error
+ */
+export function malformedRecipientFailure(error: unknown): MailFailed | undefined {
+  const { command, rejectedErrors } = error as { readonly command?: string; readonly rejectedErrors?: unknown };
+  if (command !== 'API' || rejectedErrors === undefined) return undefined;
+  return new MailFailed('the recipient is not a valid address', { fault: 'address' });
+}
+
 export interface Mailer {
   /**
    * Resolves when the transport has accepted the email.

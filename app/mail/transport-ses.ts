@@ -1,7 +1,7 @@
 /** The Amazon SES mail transport. */
 
 import { createTransport } from 'nodemailer';
-import { MailFailed, type MailTransport, toNodemailerMessage } from './mailer.ts';
+import { MailFailed, type MailTransport, malformedRecipientFailure, toNodemailerMessage } from './mailer.ts';
 
 const ATTEMPTS_MAX = 2;
 /** Per-attempt timeouts. Without them the SDK would hang on a dead connection instead of retrying on a new one. */
@@ -48,17 +48,19 @@ export async function openSesTransport({
       try {
         await abortableTransport(signal).sendMail({ ...toNodemailerMessage(mail), ...sesOptions, signal });
       } catch (error) {
-        // The error's message may contain the recipient. That of a signature error also quotes the session token.
-        const { name, message } = error as Error;
-        const fault = PER_MESSAGE_ERRORS.includes(name) ? 'mail' : 'server';
-        const detail = fault === 'mail' ? message : undefined;
-        throw new MailFailed(`the mail transport failed: ${name}`, {
-          fault,
-          isMalformed: name === 'BadRequestException',
-          detail,
-        });
+        throw malformedRecipientFailure(error) ?? toMailFailed(error as Error);
       }
     },
     close: () => sesClient.destroy(),
   };
+}
+
+/** The error's message may contain the recipient. That of a signature error also quotes the session token. */
+function toMailFailed({ name, message }: Error): MailFailed {
+  const fault = PER_MESSAGE_ERRORS.includes(name) ? 'mail' : 'server';
+  return new MailFailed(`the mail transport failed: ${name}`, {
+    fault,
+    isMalformed: name === 'BadRequestException',
+    detail: fault === 'mail' ? message : undefined,
+  });
 }

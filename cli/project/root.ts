@@ -57,7 +57,7 @@ export function requireOwnPackage(root: string): void {
 export function requireBuiltPackage(): void {
   if (existsSync(join(PACKAGE_ROOT, BUILD_FILE))) return;
   throw new Error(
-    'this copy of picl-idp lacks picl-idp/cdk, because its prepare script did not run. Install the tarball of "npm pack --ignore-scripts=false", or install the git URL with scripts enabled, on Linux or with Node 24 on macOS',
+    'this copy of picl-idp lacks picl-idp/cdk, because its prepare script did not run. Install the tarball of "npm pack --ignore-scripts=false", or install the git URL with scripts enabled, on Linux or with Node 26 on macOS',
   );
 }
 

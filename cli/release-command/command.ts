@@ -14,7 +14,7 @@ const PRUNE_AFTER_DAYS_MAX = 3650;
 export function releaseCommand(): Command {
   const release = new Command('release')
     .description('Prints the folder of the release. A clone first builds it into dist/, unless it is up to date.')
-    .option('--archive', 'also pack it into dist/ as a .tar.gz that needs only Node 24, and print that file', false)
+    .option('--archive', 'also pack it into dist/ as a .tar.gz that needs only Node 26, and print that file', false)
     .addOption(jsonOption())
     .showHelpAfterError('(run npx picl-idp release --help for usage)')
     // The hook runs for the subcommands too.

@@ -20,8 +20,8 @@ const NAME = 'picl-idp';
 const LAUNCHER = `#!/bin/sh
 version=$(node --version 2>/dev/null)
 case $version in
-  v2[4-9].* | v[3-9][0-9].*) ;;
-  *) echo "picl-idp needs Node 24 or later on the PATH, and found \${version:-none}" >&2; exit 78 ;;
+  v2[6-9].* | v[3-9][0-9].*) ;;
+  *) echo "picl-idp needs Node 26 or later on the PATH, and found \${version:-none}" >&2; exit 78 ;;
 esac
 exec node --disable-warning=ExperimentalWarning "$(readlink -f "$0").js" "$@"
 `;

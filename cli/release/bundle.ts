@@ -70,7 +70,7 @@ export function writeReleaseContent({
     bundle: true,
     splitting: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     format: 'esm',
     write: false,
     // Identifiers are not minified, to keep function names in stack traces.

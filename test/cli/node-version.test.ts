@@ -20,9 +20,9 @@ function runCheck(version: string): readonly unknown[] {
 }
 
 test('rejects an old Node and silently accepts the required version', () => {
-  const message = 'Node 20.20.2 is too old: 24 or later is needed. On Linux, npm ci installs it.\n';
-  expect(runCheck('20.20.2')).toEqual([message, 1]);
-  expect(runCheck('24.0.0')).toEqual([]);
+  const message = 'Node 24.24.0 is too old: 26 or later is needed. On Linux, npm ci installs it.\n';
+  expect(runCheck('24.24.0')).toEqual([message, 1]);
+  expect(runCheck('26.0.0')).toEqual([]);
 });
 
 test('every npm script that runs a TypeScript program does so through cli/run-ts', () => {
@@ -64,7 +64,7 @@ test('picl-idp on an old Node names the required version if the bundled one cann
   expect(spawnSync(process.execPath, ['-e', script], { cwd: projectWithBrokenNode(), encoding: 'utf8' })).toMatchObject(
     {
       status: 1,
-      stderr: expect.stringContaining('install Node 24 or later'),
+      stderr: expect.stringContaining('install Node 26 or later'),
     },
   );
 });

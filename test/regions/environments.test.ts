@@ -1,7 +1,7 @@
 /** Tests that the project's environments are valid, and how validation errors are reported. */
 
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bakeLocations, sizesOf } from '../../regions/derived.ts';
 import {
   environmentFaults,
@@ -203,12 +203,12 @@ describe('validation errors', () => {
     expect(faults.every((fault) => fault.startsWith('environments[0]'))).toBe(true);
   });
 
-  test('an arbitrary value in any field produces well-formed errors and never a crash', () => {
+  test('an arbitrary value in any field produces well-formed errors and never a crash', async () => {
     const odd = fc.oneof(
       fc.constantFrom(undefined, null, '', 'constructor', '__proto__', '10.20.40.20', 'us-east-1', -1, 0.5, 1e9),
       fc.jsonValue({ maxDepth: 2 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...leafPaths()), odd, (path, value) => {
         for (const fault of errorsAfter({ [path]: value }))
           expect(fault).toMatch(/^[\w-]*(\[\d+\])?(\.[\w-]+(\[\d+\])*)*: (got .*|is missing), .+$/s);

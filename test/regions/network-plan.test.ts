@@ -1,7 +1,7 @@
 /** Tests that planned subnets never overlap or move. */
 
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { covers, overlaps } from '../../regions/cidr.ts';
 import {
   balancerAddress,

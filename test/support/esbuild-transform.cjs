@@ -14,7 +14,7 @@ const PREPARED = join(ROOT, '.build/test-transforms');
 const optionsFor = (file) => ({
   loader: 'ts',
   format: 'cjs',
-  target: 'node24',
+  target: 'node26',
   supported: { 'dynamic-import': false },
   sourcemap: 'inline',
   sourcefile: file,

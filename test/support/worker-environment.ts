@@ -5,7 +5,7 @@
 
 import { rmSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ModuleMocker } from 'jest-mock';
 import { setEnvironment, testEnvironment } from '../../tools/test-environment.ts';
 import { isolateChildProcesses } from './isolate-children.ts';

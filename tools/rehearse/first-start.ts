@@ -74,7 +74,7 @@ function healthCheckUrls({ registry }: EmulatedAccount, onlyRegion = ''): readon
 /** Waits until all URLs have returned 200 in `HEALTHY_ROUNDS` consecutive polls. */
 async function waitUntilHealthy(urls: readonly string[]): Promise<void> {
   const deadline = Date.now() + HEALTHY_TIMEOUT_MS;
-  for (let healthyRounds = 0; urls.length > 0 && healthyRounds < HEALTHY_ROUNDS; ) {
+  for (let healthyRounds = 0; urls.length > 0 && healthyRounds < HEALTHY_ROUNDS;) {
     await sleep(POLL_INTERVAL_MS);
     const results = await Promise.all(urls.map(isHealthy));
     const failing = urls.find((_url, index) => !results[index]);

@@ -48,7 +48,7 @@ export async function testKeyring(
 async function* readAccounts(database: Database): AsyncGenerator<readonly object[]> {
   // No columns are named, because this runs before migrations.
   const query = database.selectFrom('accounts').selectAll().orderBy('uid').limit(PAGE_ROWS);
-  for (let page = await query.execute(); page.length > 0; ) {
+  for (let page = await query.execute(); page.length > 0;) {
     yield page.filter(({ deadAt }) => deadAt === null);
     page = await query.where('uid', '>', page.at(-1)?.uid ?? '').execute();
   }

@@ -121,7 +121,7 @@ async function readFrom(path: string, { offset, fallbackTime, onLine }: ReadOpti
   const file = await open(path);
   try {
     const buffer = Buffer.alloc(READ_BYTES);
-    for (let position = offset; ; ) {
+    for (let position = offset; ;) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
       if (bytesRead === 0) return position - splitter.bufferedBytes();
       splitter.write(buffer.subarray(0, bytesRead));

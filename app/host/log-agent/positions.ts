@@ -104,7 +104,7 @@ async function startOfLastLines(
     if (lines === 0) return offset;
     let remainingLines = lines;
     let lineEnd = offset;
-    for (let chunkEnd = offset; chunkEnd > 0; ) {
+    for (let chunkEnd = offset; chunkEnd > 0;) {
       const chunkStart = Math.max(0, chunkEnd - CHUNK_BYTES);
       const { buffer, bytesRead } = await file.read(
         Buffer.alloc(chunkEnd - chunkStart),

@@ -126,7 +126,7 @@ export async function probe(deps: ProbeDeps, otherRegions: readonly string[], st
   const { now } = deps;
   const writeRows = async (): Promise<void> => {
     const write = createLagWriter(deps);
-    for (let second = 0; ; ) {
+    for (let second = 0; ;) {
       second = Math.max(second, toUnixSeconds(now())) + 1;
       const isRunning = await sleep(second * 1000 - now(), true, { signal: stop }).catch(() => false);
       await write(second, isRunning ? 'tick' : 'end');

@@ -74,7 +74,7 @@ export async function seed(target: SeedTarget, options: SeedOptions): Promise<vo
   let seededCount = await target.readCount(key);
   if (seededCount >= count) return;
   const createRecords = await createRecordFactory(options);
-  for (let batchSize = MIN_BATCH_SIZE, failures = 0; seededCount < count; ) {
+  for (let batchSize = MIN_BATCH_SIZE, failures = 0; seededCount < count;) {
     const batch = Array.from({ length: Math.min(batchSize, count - seededCount) }, (_, index) =>
       createRecords(seededCount + index),
     );

@@ -14,6 +14,5 @@ export async function loadX509() {
   for (const [name, value] of Object.entries(METADATA)) {
     if (!(name in Reflect)) Object.defineProperty(Reflect, name, { value, configurable: true, writable: true });
   }
-  // In a bundle, a dynamically imported CommonJS package has only a default export.
-  return (await import('@peculiar/x509')).default;
+  return import('@peculiar/x509');
 }

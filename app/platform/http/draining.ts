@@ -20,10 +20,7 @@ declare module 'fastify' {
 }
 
 const POLL_INTERVAL_MS = 25;
-/**
- * Grace period for connections that have not sent a request yet, such as browser preconnects. Node does not consider
- * them idle and would never close them.
- */
+/** Grace period for connections that have not sent complete headers yet, such as browser preconnects. */
 const FIRST_REQUEST_TIMEOUT_MS = 1000;
 /**
  * Grace period for in-flight requests. Together with the longest drain (20 s), it fits within the 30 s shutdown
@@ -54,8 +51,17 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
   app.decorate('drainAndClose', async () => {
     draining = true;
     if (app.server.listening) await waitForConnectionsToClose(app, drainMs);
+    // `close` calls this method, which would also reset a new connection whose request is still in transit.
+    const closeIdleConnections = app.server.closeIdleConnections.bind(app.server);
+    app.server.closeIdleConnections = () => {
+      if (socketsWithoutRequest.size === 0) closeIdleConnections();
+    };
+    const endGracePeriod = () => {
+      destroyAll(socketsWithoutRequest);
+      closeIdleConnections();
+    };
     const timers = [
-      setTimeout(() => destroyAll(socketsWithoutRequest), FIRST_REQUEST_TIMEOUT_MS),
+      setTimeout(endGracePeriod, FIRST_REQUEST_TIMEOUT_MS),
       setTimeout(() => destroyAll(allSockets), IN_FLIGHT_TIMEOUT_MS),
     ];
     await app.close().finally(() => {

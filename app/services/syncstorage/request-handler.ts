@@ -3,7 +3,7 @@
  * handler on the user's queue.
  */
 
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { LeaseHeld, unavailable } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
@@ -84,7 +84,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
  */
 function rejectIfStopping(reply: FastifyReply): void {
   // A box closes its main port before it stops this service, and waits for that port's requests.
-  const { server } = reply.request.raw.socket as { server?: Server };
+  const { server } = reply.request.raw.socket;
   if (!reply.server.isDraining() && server?.listening !== false) return;
   reply.header('connection', 'close');
   throw unavailable("a shutdown has ended the wait for another device's first sync");

@@ -109,9 +109,9 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
         if (pushCallback === null || pushPublicKey === null || pushAuthKey === null) continue;
         deliver(device, async () => {
           // Imported lazily, because few processes ever send a message.
-          const { default: webPush } = await import('web-push');
+          const { generateRequestDetails } = await import('web-push');
           const subscription = { endpoint: pushCallback, keys: { p256dh: pushPublicKey, auth: pushAuthKey } };
-          const details = webPush.generateRequestDetails(subscription, payload, {
+          const details = generateRequestDetails(subscription, payload, {
             TTL: ttlSeconds,
             contentEncoding: 'aes128gcm',
           });

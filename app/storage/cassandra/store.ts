@@ -111,7 +111,7 @@ async function findAccountKeys(
   { after, limit, containing }: { after: string | undefined; limit: number; containing: readonly string[] },
 ): Promise<readonly string[]> {
   const found: string[] = [];
-  for (let cursor = after; found.length < limit; ) {
+  for (let cursor = after; found.length < limit;) {
     const rows =
       cursor === undefined
         ? await client.read(STATEMENTS.firstAccounts, { rows_max: limit })

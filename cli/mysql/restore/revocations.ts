@@ -70,7 +70,7 @@ async function* entriesSince(
       onJournalError(error);
     }
   }
-  for (let after: number | undefined = 0; after !== undefined; ) {
+  for (let after: number | undefined = 0; after !== undefined;) {
     const rows: (Omit<AccountEvent, 'details'> & { rowid: number; details: string })[] = await query(
       live,
       `select * from events where rowid > ? and at >= ? and kind != 'login' order by rowid limit ${PAGE_ROWS}`,

@@ -44,7 +44,7 @@ done
 apt-get dist-upgrade --quiet --yes --option APT::Get::Never-Include-Phased-Updates=true
 apt-get clean
 apt-get install --quiet --yes \
-  ca-certificates chrony e2fsprogs iproute2 netbase openssl rsyslog rsyslog-relp udev unzip util-linux xfsprogs
+  ca-certificates chrony e2fsprogs iproute2 libatomic1 netbase openssl rsyslog rsyslog-relp udev unzip util-linux xfsprogs
 
 # Operators connect through SSM, so SSH is disabled.
 # --force replaces the alias sshd.service, which exists wherever ssh.service was enabled.

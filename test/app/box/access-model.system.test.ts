@@ -3,7 +3,7 @@
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { usersCommand } from '../../../app/cli/assignments/commands.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
@@ -133,9 +133,8 @@ test(`the token server and the users commands agree with the model, with seed ${
     for (const next of all) await perform(next).then(compare);
   };
   await start();
-  for (const [index, { before, after, backup, ...policy }] of fc
-    .sample(round, { numRuns: ROUNDS, seed: SEED })
-    .entries()) {
+  const rounds = await fc.sample(round, { numRuns: ROUNDS, seed: SEED });
+  for (const [index, { before, after, backup, ...policy }] of rounds.entries()) {
     await performAll(before);
     const file = join(parent, `${index}.tar.gz`);
     await command('backup', file, '--data', dataFolder);

@@ -157,7 +157,7 @@ test(
     const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
     const program = join(folder, 'picl-idp.js');
     const purging = startPurging({ program, folder: box.dataFolder, log, firstAfterMs: 0 });
-    for (const deadline = Date.now() + STEP_MS / 2; logged.length === 0 && Date.now() < deadline; ) await sleep(50);
+    for (const deadline = Date.now() + STEP_MS / 2; logged.length === 0 && Date.now() < deadline;) await sleep(50);
     await purging.stop();
     expect(logged).toEqual([expect.stringMatching(/^data of 0 users deleted/)]);
   },

@@ -57,6 +57,14 @@ test('SES sends the email as rendered', async () => {
   mailer.close();
 });
 
+test('SES blames a malformed address, not the server', async () => {
+  process.env['AWS_ENDPOINT_URL_SESV2'] = await startAws(() => ({ body: { MessageId: 'x' } }));
+  const mailer = openMailer({ ...SETTINGS, transport: await openSesTransport({ region: 'us-east-1' }) });
+  closing.push(() => mailer.close());
+  const sending = mailer.send({ kind: 'email-verified', to: '.ana@example.org', context: {} }, ID);
+  await expect(sending).rejects.toMatchObject({ fault: 'address' });
+});
+
 test('SES uses a configuration set only if one is configured', async () => {
   const named: unknown[] = [];
   process.env['AWS_ENDPOINT_URL_SESV2'] = await startAws((_target, body) => {

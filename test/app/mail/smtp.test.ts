@@ -159,6 +159,11 @@ describe('SMTP', () => {
     }
   });
 
+  test.each(['.ana@example.org', 'ana＠x@example.org'])('blames the address %s, not the server', async (to) => {
+    const mailer = mailerTo((await startSink()).port);
+    await expect(mailer.send({ kind: 'email-verified', to, context }, ID)).rejects.toMatchObject({ fault: 'address' });
+  });
+
   test('the sink keeps only the newest emails', () => {
     const mailboxes = createMailboxes(Date.now);
     for (let index = 0; index < 150; index += 1) {

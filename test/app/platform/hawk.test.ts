@@ -4,7 +4,7 @@ import { createHmac } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseHawkHeader, writeHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash, timingSafeEqualStrings, verifyHawkMac } from '../../../app/platform/hawk/mac.ts';
 import { hawkNormalizedString } from '../../../app/platform/hawk/normalized.ts';

@@ -11,6 +11,7 @@ import { forwardingOf } from '../../../app/platform/http/forwarding.ts';
 import { createHttpServer } from '../../../app/platform/http/http-server.ts';
 import { until } from '../../../tools/waiting.ts';
 import { SILENT } from '../../support/store-fixture.ts';
+import { sendTinyChunks } from '../../support/tiny-chunks.ts';
 
 const CONNECTIONS_MAX = 1024;
 const cleanups: (() => unknown)[] = [];
@@ -150,9 +151,11 @@ describe.each([
     const { open } = await start(isForwarded, { bodyBytesMax: 1000 });
     const post = async (path: string, chunks: number, ending = '') => {
       const headers = 'host: a\r\nconnection: close\r\ncontent-type: text/plain\r\ntransfer-encoding: chunked';
-      const body = '1\r\nx\r\n'.repeat(chunks) + ending;
-      const socket = await open(`POST ${path} HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
-      return text(socket).catch(() => '');
+      const socket = await open(`POST ${path} HTTP/1.1\r\n${headers}\r\n\r\n`);
+      const response = text(socket).catch(() => '');
+      await sendTinyChunks(socket, chunks);
+      socket.write(ending);
+      return response;
     };
     expect(await post('/v1/a', 128, '0\r\n\r\n')).toContain('owner');
     expect(await post('/1.5/1', 500, '0\r\n\r\n')).toContain('storage /1.5/1 500');

@@ -1,7 +1,7 @@
 /** JSON that a user typed: encodings, and errors that give the position and the key but no value. */
 
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { loadBoxConfig } from '../../../app/box/options/options.ts';
 import { smtpLogin } from '../../../app/mail/smtp-login.ts';
 import { decodeText, describeIssues, parseUserJson } from '../../../app/platform/settings/user-json.ts';
@@ -37,8 +37,8 @@ test.each([
   expect(() => parseUserJson(text)).toThrow(new Error(message));
 });
 
-test('finds junk after any valid JSON at its exact column', () => {
-  fc.assert(
+test('finds junk after any valid JSON at its exact column', async () => {
+  await fc.assert(
     fc.property(fc.json(), (json) => {
       expect(() => parseUserJson(`${json} ?`)).toThrow(`the end of the text at line 1, column ${json.length + 2}`);
     }),

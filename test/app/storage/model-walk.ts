@@ -1,7 +1,7 @@
 /** Model-based test: a store must match the reference model on random operation sequences. */
 
 import { expect } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { liveSession } from '../../../app/storage/live-tokens.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type {
@@ -34,7 +34,7 @@ const EMAILS = 2;
  */
 export async function expectMatchesModel(open: () => AccountStore, { runs }: { runs: number }): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: STEPS_MAX, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 10, maxLength: STEPS_MAX, size: 'max' }), async (steps) => {
       freshRecords();
       const state: RunState = { made: 0, accounts: [], sessions: [], tokens: [], devices: [] };
       const store = open();

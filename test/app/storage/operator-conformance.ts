@@ -196,7 +196,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       for (const user of 'abcdéf') await operator.operatorInvite({ email: `${user}@example.org` });
       await operator.operatorDelete({ account: 'c@example.org' });
       const listed: string[] = [];
-      for (let after: string | null | undefined; after !== null; ) {
+      for (let after: string | null | undefined; after !== null;) {
         const { accounts, next } = await operator.operatorList({ after, limit: 2 });
         listed.push(...accounts.map((account) => account.email.charAt(0)));
         after = next;
@@ -231,7 +231,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       for (const address of ['ana@example.org', 'diana@example.net', 'joana@example.org', ...others])
         await operator.operatorInvite({ email: address });
       const listed: string[] = [];
-      for (let after: string | null | undefined; after !== null; ) {
+      for (let after: string | null | undefined; after !== null;) {
         const { accounts, next } = await operator.operatorList({ after, limit: 1, search });
         listed.push(...accounts.map((account) => account.email));
         after = next;

@@ -42,7 +42,7 @@ async function findOnly({
   const sockets = new Set<TLSSocket>();
   const server = createServer({ cert: presented.certificatePem, key: presented.privateKeyPem }, (socket) => {
     sockets.add(socket);
-    socket.on('error', () => undefined).on('data', (frame) => socket.write(answer(frame)));
+    socket.on('error', () => undefined).on('data', (frame: Buffer) => socket.write(answer(frame)));
   });
   await new Promise<void>((done) => server.listen(0, HOST, done));
   const target: ClusterTarget = {

@@ -75,9 +75,9 @@ test('an invited user syncs, and the operator makes a backup', async () => {
 
 test('the launcher rejects an older Node', async () => {
   const oldNode = tempDir();
-  writeFileSync(join(oldNode, 'node'), '#!/bin/sh\necho v20.19.0\n', { mode: 0o755 });
+  writeFileSync(join(oldNode, 'node'), '#!/bin/sh\necho v24.24.0\n', { mode: 0o755 });
   await expect(run(join(folder, 'bin/picl-idp'), ['start'], { env: { PATH: oldNode } })).rejects.toMatchObject({
     code: 78,
-    stderr: 'picl-idp needs Node 24 or later on the PATH, and found v20.19.0\n',
+    stderr: 'picl-idp needs Node 26 or later on the PATH, and found v24.24.0\n',
   });
 });

@@ -1,6 +1,6 @@
 /**
  * Runs the arm64 Node and Caddy of a bake under QEMU's user-mode emulator. Needs `go`, and Debian's qemu-user,
- * libc6-arm64-cross and libstdc++6-arm64-cross. The first run compiles Caddy.
+ * libc6-arm64-cross, libstdc++6-arm64-cross and libatomic1-arm64-cross. The first run compiles Caddy.
  */
 
 import { execFileSync } from 'node:child_process';

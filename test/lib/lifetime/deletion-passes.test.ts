@@ -1,7 +1,7 @@
 /** Tests the nightly deletion schedule. */
 
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type DeletableStack, deletionPasses } from '../../../lib/lifetime/deletion-passes.ts';
 
 const STACKS: readonly DeletableStack[] = [

@@ -4,7 +4,7 @@
  */
 
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkHistory } from '../../../tools/prove/history/check.ts';
 import type {
   FinalAccount,
@@ -182,10 +182,10 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
 };
 
 describe('the checker reports the rule and operation when', () => {
-  test.each(Object.entries(MUTATIONS))('%s', (_name, mutate) => {
+  test.each(Object.entries(MUTATIONS))('%s', async (_name, mutate) => {
     const changes = histories.flatMap(mutate);
     expect(changes.length).toBeGreaterThan(3);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(changes.length - 1), (place) => {
         const change = changes[place];
         if (change === undefined) throw new RangeError('fast-check exceeded its bound');

@@ -115,7 +115,7 @@ async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }:
   const lags: number[] = [];
   const writeAll = async () => {
     const startedAt = performance.now();
-    for (let next = 0; next < sampleLines.length; ) {
+    for (let next = 0; next < sampleLines.length;) {
       const dueCount = Math.ceil(((performance.now() - startedAt) * LINES_PER_SECOND) / 1000);
       for (const line of sampleLines.slice(next, dueCount)) {
         if (next % SAMPLE_EVERY === 0) pendingWriteTimes.set(line.id, performance.now());

@@ -70,7 +70,7 @@ export const storageList: Benchmark = {
 };
 
 async function readAllPages(service: StorageUnderTest, path: string): Promise<void> {
-  for (let offset: string | undefined = ''; offset !== undefined; ) {
+  for (let offset: string | undefined = ''; offset !== undefined;) {
     const page: string = offset === '' ? path : `${path}&offset=${offset}`;
     offset = (await sendOk(service, { uid: UID, method: 'GET', path: page })).nextOffset;
   }

@@ -80,7 +80,7 @@ export const storageGrowth: Benchmark = {
       // Send at least one read and one write per user as a warm-up. A user's first requests are not typical, because
       // they verify the token and insert records instead of updating them.
       for (const workload of [reads, writes])
-        for (let responseCount = 0; responseCount < users; )
+        for (let responseCount = 0; responseCount < users;)
           responseCount += (await measureRate(bench, workload)) * (bench.ms(SAMPLE_MS) / 1000);
       return { measureMixedRate, meter };
     };

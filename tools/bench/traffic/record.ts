@@ -119,7 +119,7 @@ async function record(name: string, trigger: () => Promise<unknown>): Promise<vo
 
 async function takeExchanges(): Promise<readonly Exchange[]> {
   const taken: Exchange[] = [];
-  for (const deadline = Date.now() + EVENT_MS_MAX; Date.now() < deadline; ) {
+  for (const deadline = Date.now() + EVENT_MS_MAX; Date.now() < deadline;) {
     await sleep(QUIET_MS);
     const latest = forwarders.flatMap(({ exchanges }) => exchanges.splice(0));
     if (latest.length === 0) return taken;

@@ -36,7 +36,7 @@ function serveTcpConnection(connection: Connection, lookup: Lookup): void {
   let received = Buffer.alloc(0);
   connection.setTimeout(IDLE_TIMEOUT_MS, () => connection.destroy());
   connection.on('error', () => connection.destroy());
-  connection.on('data', (chunk) => {
+  connection.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
     // Each TCP message has a two-byte length prefix.
     while (received.length >= 2 && received.length >= 2 + received.readUInt16BE()) {

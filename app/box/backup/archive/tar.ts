@@ -133,7 +133,7 @@ class ByteReader {
   }
 
   async *chunks(size: number): AsyncGenerator<Buffer> {
-    for (let remaining = size; remaining > 0; ) {
+    for (let remaining = size; remaining > 0;) {
       if (this.#rest.length === 0) {
         const next = await this.#source.next();
         if (next.done === true) throw new BackupRefused(NOT_A_BACKUP);
@@ -154,7 +154,7 @@ class ByteReader {
 
   /** Reads to the end, where gzip verifies its checksum. */
   async skipRest(bytesMax: number): Promise<void> {
-    for (let bytes = 0; bytes <= bytesMax; ) {
+    for (let bytes = 0; bytes <= bytesMax;) {
       const next = await this.#source.next();
       if (next.done === true) return;
       bytes += next.value.length;

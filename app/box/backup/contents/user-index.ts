@@ -79,7 +79,7 @@ export async function* paged<Uid, Row extends { readonly uid: Uid }>(
   start: NoInfer<Uid>,
   readAfter: (uid: Uid) => Promise<readonly Row[]>,
 ): AsyncGenerator<Row> {
-  for (let last = start; ; ) {
+  for (let last = start; ;) {
     const page = await readAfter(last);
     yield* page;
     const next = page.at(-1)?.uid ?? last;

@@ -172,7 +172,7 @@ function createSweep({
     processedUids.add(uid);
   };
   async function* entriesBefore(time: number): AsyncGenerator<LeftData> {
-    for (let after = processedCursor, hasMore = true; hasMore && !signal.aborted; ) {
+    for (let after = processedCursor, hasMore = true; hasMore && !signal.aborted;) {
       const page = await store.leftData(SYNC_SERVICE, { leftBefore: time, after, rowsMax: PAGE_SIZE });
       yield* page;
       after = page.at(-1)?.cursor;

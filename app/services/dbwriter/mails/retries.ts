@@ -81,7 +81,7 @@ export function startMailRetries({
    * unavailable.
    */
   const retryBucket = async (minute: number, round: { away: number; readonly signal: AbortSignal }): Promise<void> => {
-    for (let after = ''; !round.signal.aborted && round.away < MAX_SERVER_FAILURES; ) {
+    for (let after = ''; !round.signal.aborted && round.away < MAX_SERVER_FAILURES;) {
       const mails = await store.waitingMails(minute, { after, limit: BATCH_SIZE });
       if (mails.length === 0) return;
       const outcomes = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));

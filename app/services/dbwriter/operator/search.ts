@@ -28,7 +28,7 @@ export async function searchAccountKeys(
   const containing = [PUNYCODE_PREFIX, ...texts.map((text) => text.replace(/σ.*/su, ''))];
   const matches = (key: string) => formsOf(key).some((form) => texts.some((text) => form.includes(text)));
   const found: string[] = [];
-  for (let cursor = after; found.length < limit; ) {
+  for (let cursor = after; found.length < limit;) {
     const candidates = await store.emailsAfter(cursor, CANDIDATES_PER_READ, containing);
     found.push(...candidates.filter(matches));
     if (candidates.length < CANDIDATES_PER_READ) break;

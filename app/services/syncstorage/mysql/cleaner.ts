@@ -43,7 +43,7 @@ async function tryJob({ connection }: Context, { uid, run }: Job): Promise<boole
 
 /** Removes the records of a locked user's deleted collections until `bytes` bytes are freed or none remain. */
 export async function reclaim(transaction: Database, uid: number, bytes: number): Promise<void> {
-  for (let freed = 0; freed < bytes; ) {
+  for (let freed = 0; freed < bytes;) {
     const [deleted] = await query<{ number: number }>(
       transaction,
       'select number from deletedCollections where uid = ? limit 1',

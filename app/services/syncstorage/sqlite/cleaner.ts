@@ -90,7 +90,7 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
       return hasMore || applyCommitStep() || shrinkFile();
     },
     *reclaim(uid, bytes) {
-      for (let freed = 0; freed < bytes; ) {
+      for (let freed = 0; freed < bytes;) {
         const collectionId = selectUserDeletedCollection.get(uid)?.['number'];
         if (collectionId === undefined) return;
         freed += inTransaction(database, () => cleanCollection(Number(collectionId)));

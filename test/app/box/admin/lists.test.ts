@@ -104,7 +104,7 @@ describe('the users of external accounts', () => {
     for (const search of ['', 'c@', '06'])
       for (let limit = 1; limit <= 19; limit += 1) {
         const listed = [];
-        for (let after: string | null | undefined; after !== null; ) {
+        for (let after: string | null | undefined; after !== null;) {
           const { users, next } = await listUserPage(writer, rules, { after, limit, search, notes: new Map() });
           listed.push(...users);
           after = next;
@@ -119,7 +119,7 @@ describe('the users of external accounts', () => {
     const notes = new Map([7, 5, 4, 3, 1].map((number) => [uidOf(number), `Ada ${number}`])).set(uidOf(2), 'Ben');
     for (let limit = 1; limit <= 8; limit += 1) {
       const listed = [];
-      for (let after: string | null | undefined; after !== null; ) {
+      for (let after: string | null | undefined; after !== null;) {
         const { users, next } = await listUserPage(writer, rules, { after, limit, search: 'ADA', notes });
         listed.push(...users.map(({ note, state, admitted }) => `${note}: ${state}, ${admitted}`));
         after = next;

@@ -5,7 +5,7 @@ import { cpSync, existsSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decryptAccounts } from '../../../../app/box/backup/contents/accounts.ts';
 import { openDataFolder } from '../../../../app/box/data-folder/data-folder.ts';
 import { realPathOf } from '../../../../app/box/data-folder/layout.ts';
@@ -174,7 +174,7 @@ test.each([
       rmSync(join(data, name), { recursive: true });
       symlinkSync(join(volume.path, name), join(data, name));
     }
-    for (const one of fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true })) {
+    for (const one of await fc.sample(fc.noBias(round), { seed, numRuns: ROUNDS })) {
       writeAndDie(one.before, one.serviceSignal);
       await backUp(one);
       writeAndDie(one.after, one.serviceSignal);

@@ -8,7 +8,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
 import { command, GLOBAL, readPlan, record } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox } from '../../../support/cli/stopped-box.ts';
@@ -126,7 +126,8 @@ test.each([SEED, SEED + 1, SEED + 2])(
   async (seed) => {
     const verdicts = new Set<string>();
     using _clock = jest.spyOn(Date, 'now').mockImplementation(now);
-    for (const { before, after, losesAccounts } of fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true })) {
+    const rounds = await fc.sample(fc.noBias(round), { seed, numRuns: ROUNDS });
+    for (const { before, after, losesAccounts } of rounds) {
       const root = tempDir(memoryTmpdir());
       step = 100;
       box = await makeStoppedBox(join(root, 'data'));

@@ -7,7 +7,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { createSqliteStore } from '../../../../app/services/syncstorage/sqlite/store.ts';
 import type { StorageWriter } from '../../../../app/services/syncstorage/sqlite/writer.ts';
@@ -349,7 +349,7 @@ test.each([SEED, SEED + 1, SEED + 2])(
     const box = await makeStoppedBox(join(root, 'data'));
     const model: Model = { step: 0, assigned: [], users: {}, listed: [], backups: [] };
     using _clock = jest.spyOn(Date, 'now').mockImplementation(() => START_MS + model.step * 1000);
-    for (const one of fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true })) {
+    for (const one of await fc.sample(fc.noBias(round), { seed, numRuns: ROUNDS })) {
       await act(box, model, one.before);
       const file = join(root, `${model.step}.tar.gz`);
       model.listed.push(file);

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findCorruption, immutableUri } from '../../../../app/box/backup/contents/databases.ts';
 import { findRecordsProblem, hasKnownIndexes } from '../../../../app/box/backup/contents/records-check.ts';
 import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
@@ -93,11 +93,12 @@ const DAMAGES: Record<string, Damage> = {
 
 test.each(TREES.flatMap((tree) => Object.keys(DAMAGES).map((damage) => [damage, tree] as const)))(
   'it agrees with integrity_check on %s in %s',
-  (damage, tree) => {
+  async (damage, tree) => {
     const pages = pagesOf[tree] ?? [];
     const numbers = fc.tuple(fc.nat(), fc.nat(), fc.nat(), fc.nat());
     const rounds = damage.startsWith('swapped') ? ROUNDS / 6 : ROUNDS;
-    const results = fc.sample(numbers, { seed: SEED, numRuns: rounds, unbiased: true }).map(([one, other, a, b]) => {
+    const samples = await fc.sample(fc.noBias(numbers), { seed: SEED, numRuns: rounds });
+    const results = samples.map(([one, other, a, b]) => {
       const bytes = Buffer.from(intact);
       const pageAt = (pick: number) => bytes.subarray(pages[pick % pages.length]).subarray(0, PAGE_BYTES);
       DAMAGES[damage]?.(pageAt(one), a, b, pageAt(other));

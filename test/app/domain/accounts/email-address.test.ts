@@ -2,7 +2,7 @@
 
 import { domainToASCII } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isEmailAddress, isNewEmailAddress, normalizeEmail } from '../../../../app/domain/accounts/email-address.ts';
 import { findAccountByAddress } from '../../../../app/storage/account-lookup.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
@@ -32,10 +32,10 @@ test.each([
   ['m\u0435@example.org', 'me@example.org'],
 ])('%s and %s are different addresses', (one, other) => expect(normalizeEmail(one)).not.toBe(normalizeEmail(other)));
 
-test('normalization is idempotent and stays within 255 characters', () => {
+test('normalization is idempotent and stays within 255 characters', async () => {
   const part = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 });
   const typed = fc.tuple(part, part).map(([name, domain]) => `${name}@${domain}.example`);
-  fc.assert(
+  await fc.assert(
     fc.property(typed.filter(isEmailAddress), (email) => {
       const normal = normalizeEmail(email);
       expect(normalizeEmail(normal)).toBe(normal);

@@ -1,7 +1,7 @@
 /** Tests how claims are compared with a stored user, including the precedence of rejections. */
 
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decideUser,
   type KnownUser,

@@ -2,7 +2,7 @@
 
 import { domainToASCII, domainToUnicode } from 'node:url';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { displayText, groupVersions, searchGroups } from '../../../../app/domain/password-history/display.ts';
 import { listVersions } from '../../../../app/domain/password-history/listing.ts';
 import { toUnicode } from '../../../../app/domain/password-history/punycode.ts';
@@ -56,11 +56,11 @@ test.each([
   ['https://xn--bcher-kv.xn--a-.xn--99999999999a', 'https://xn--bcher-kv.xn--a-.xn--99999999999a'],
 ])('the site %s is shown as %s', (origin, shown) => expect(toUnicode(origin)).toBe(shown));
 
-test('generated international names are decoded as Node decodes them', () => {
+test('generated international names are decoded as Node decodes them', async () => {
   const anyLabel = fc.string({ unit: fc.constantFrom(...'ab1-üçжя日本語𠮷'), minLength: 1, maxLength: 10 });
   const property = fc.property(anyLabel, (label) => {
     const host = domainToASCII(`${label}.example`);
     expect(toUnicode(host)).toBe(domainToUnicode(host));
   });
-  fc.assert(property, { seed: SEED, numRuns: 500 });
+  await fc.assert(property, { seed: SEED, numRuns: 500 });
 });

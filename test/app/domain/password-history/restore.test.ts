@@ -1,7 +1,7 @@
 /** Tests which versions are listed and what a restore uploads, with examples and with generated histories. */
 
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type DecryptedVersion, listVersions } from '../../../../app/domain/password-history/listing.ts';
 import {
   type LiveRecords,
@@ -251,7 +251,7 @@ describe('for generated histories, a restore', () => {
     }));
 });
 
-test('an upload has as many records as all limits allow', () => {
+test('an upload has as many records as all limits allow', async () => {
   const anyLimits = fc.record({
     max_post_records: fc.integer({ min: 1, max: 8 }),
     max_post_bytes: fc.nat(200),
@@ -269,7 +269,7 @@ test('an upload has as many records as all limits allow', () => {
     expect(fits(records.slice(0, length))).toBe(true);
     expect(fits(records.slice(0, length + 1))).toBe(length === records.length);
   });
-  fc.assert(property, { seed: SEED, numRuns: 2000 });
+  await fc.assert(property, { seed: SEED, numRuns: 2000 });
 });
 
 test.each([

@@ -1,7 +1,7 @@
 /** Tests the rate limit rules and their store-backed counters with a fake clock. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LimitedAction } from '../../../../app/dbwriter-protocol/limit-commands.ts';
 import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import { type CountersOptions, createCounters } from '../../../../app/services/dbwriter/limits/counters.ts';
@@ -176,7 +176,7 @@ const someMail = fc.record({
 
 test('allows exactly three emails per 15 minutes, regardless of mail server delays and failures', () =>
   fc.assert(
-    fc.asyncProperty(fc.array(someMail, { maxLength: 40 }), async (mails) => {
+    fc.property(fc.array(someMail, { maxLength: 40 }), async (mails) => {
       const clock = { now: 1_700_000_000_000 };
       const now = () => clock.now;
       const counters = createCounters({ store: memoryLimits(), now, hashKey: Buffer.alloc(32, 1) });

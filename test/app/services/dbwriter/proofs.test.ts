@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AccountWriter, COMMANDS, type CommandInput } from '../../../../app/dbwriter-protocol/table.ts';
 import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
@@ -70,7 +70,7 @@ describe('a forwarded credential', () => {
     const { token } = await signUp();
     const { authorization } = proofOf('sessionToken', token, 'POST', '/v1/session/destroy');
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(authorization.length - 1),
         fc.constantFrom('A', '0', '"', '=', ' '),
         async (index, character) => {
@@ -216,7 +216,7 @@ describe('the HTTP server', () => {
   test('never returns 500 for arbitrary JSON', async () => {
     const app = serve();
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...Object.keys(COMMANDS)), fc.json(), async (name, payload) => {
+      fc.property(fc.constantFrom(...Object.keys(COMMANDS)), fc.json(), async (name, payload) => {
         expect((await send(app, `/v1/commands/${name}`, payload)).statusCode).toBe(
           name === 'ban' && payload === '{}' ? 200 : 400,
         );

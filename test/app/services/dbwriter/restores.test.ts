@@ -4,7 +4,7 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { minNewUid } from '../../../../app/domain/assignments/least-uid.ts';
 import { credentialValidAt, tokenPayload } from '../../../../app/domain/assignments/token-payload.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
@@ -227,7 +227,7 @@ async function runHistory(history: readonly (readonly [keyof typeof WEIGHTS, num
 }
 
 test("nobody reads another's records, everyone can upload, and only users delete their current data", async () => {
-  await fc.assert(fc.asyncProperty(steps, runHistory), {
+  await fc.assert(fc.property(steps, runHistory), {
     seed: SEED,
     numRuns: 20,
     endOnFailure: true,

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type SigningKeys, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';
 import { callKeysigner, keysignerServer, limitOf, NOW, REQUEST } from '../../../support/keysigner.ts';
 import { RFC_KEY, RFC_KEY_SET } from '../../../support/rfc7515-key.ts';
@@ -80,7 +80,7 @@ describe('rejects a request and names the invalid field', () => {
         ([name, value]) => `${JSON.stringify(REQUEST).slice(0, -1)},${JSON.stringify(name)}:${JSON.stringify(value)}}`,
       );
     await fc.assert(
-      fc.asyncProperty(fc.oneof(fc.json(), mutated), async (text) => {
+      fc.property(fc.oneof(fc.json(), mutated), async (text) => {
         const { status, body } = await callKeysigner(app, text);
         expect([200, 400]).toContain(status);
         if (status === 200)

@@ -1,7 +1,7 @@
 /** Log lines that are built to crash or stall a reader of the queue. Readers parse them, so this also covers lines that are already queued. */
 
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isJsonTooDeep } from '../../../../app/platform/text/json-depth.ts';
 import { toLogDocument } from '../../../../app/services/log-router/documents.ts';
 import { createMetricAggregator } from '../../../../app/services/log-router/metrics/log-metrics.ts';
@@ -55,7 +55,7 @@ test('a very long name with many numbers below it is skipped', () => {
   expect(metricsOf(line)).toEqual([['LinesLost', 3]]);
 });
 
-test('any envelope becomes a document of bounded depth that can be serialized and counted', () => {
+test('any envelope becomes a document of bounded depth that can be serialized and counted', async () => {
   const names = ['at', 'file', 'severity', 'time', 'id', 'figures', 'node', 'lostLines', 'well'];
   const name = fc.constantFrom(...names, '__proto__', 'constructor', 'toString', 'valueOf', 'toJSON');
   const objectOf = (value: fc.Arbitrary<string>) =>
@@ -67,7 +67,7 @@ test('any envelope becomes a document of bounded depth that can be serialized an
       objectOf(leaf).map((inner) => `{${inner}}`),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fields, fields, fc.boolean(), (origin, own, isJson) => {
       const document = read(`{${[...origin, `"line":${JSON.stringify(isJson ? `{${own}}` : 'text')}`]}}`);
       createMetricAggregator(() => NOW).add(document);

@@ -1,7 +1,7 @@
 /** Tests RELP frame parsing and responses. */
 
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createFrameReader, FRAME_BYTES_MAX, responseTo } from '../../../../app/services/log-router/relp.ts';
 
 const read = (...parts: string[]) => {
@@ -18,10 +18,10 @@ test('parses consecutive frames with and without data', () =>
     ['3', 'close', ''],
   ]));
 
-test('parsing is independent of chunk boundaries', () => {
+test('parsing is independent of chunk boundaries', async () => {
   const all = '1 open 14 relp_version=0\n2 syslog 5 a\nb c\n3 syslog 0\n4 syslog 2 \n\n\n';
   const places = fc.array(fc.nat(all.length), { maxLength: 8 }).map((list) => [0, ...list.sort((a, b) => a - b)]);
-  fc.assert(
+  await fc.assert(
     fc.property(places, (starts) => {
       const pieces = starts.map((start, index) => all.slice(start, starts[index + 1]));
       expect(read(...pieces)).toEqual(read(all));

@@ -1,7 +1,7 @@
 /** Sends the same random requests to SQLite and MySQL, which must respond alike and store the same. */
 
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { openMysqlRecords } from '../../../../app/services/syncstorage/mysql/store.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
@@ -120,8 +120,8 @@ test('SQLite and MySQL agree on responses, records and usage', async () => {
     }
   };
   const steps = fc.array(step, { minLength: 10, maxLength: 20 });
-  await fc.assert(fc.asyncProperty(steps, compare), { seed: SEED, numRuns: 30, endOnFailure: true });
-  const between = fc.sample(step, { seed: SEED, numRuns: 10 }).filter(({ action }) => !('list' in action));
+  await fc.assert(fc.property(steps, compare), { seed: SEED, numRuns: 30, endOnFailure: true });
+  const between = (await fc.sample(step, { seed: SEED, numRuns: 10 })).filter(({ action }) => !('list' in action));
   await compare([largeBatch('tabs'), ...between, largeBatch('tabs')]);
 });
 
@@ -134,7 +134,7 @@ test('they also agree when eight users send their requests at once, each to eith
     action: fc.record({ post: records }),
   });
   const request = fc.record({ next: fc.oneof(upload, upload, step), isOnSecond: fc.boolean() });
-  const rounds = fc.sample(fc.array(request, { minLength: 8, maxLength: 8 }), { seed: SEED, numRuns: 25 });
+  const rounds = await fc.sample(fc.array(request, { minLength: 8, maxLength: 8 }), { seed: SEED, numRuns: 25 });
   for (const round of rounds) {
     clock.ms += round[0]?.next.waitMs ?? 0;
     const onMysql = round.map(({ next, isOnSecond }, user) =>

@@ -8,6 +8,7 @@ import { listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createAdmission } from '../../../../app/services/syncstorage/in-flight.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { testOnLinux } from '../../../support/linux-only.ts';
+import { sendTinyChunks } from '../../../support/tiny-chunks.ts';
 import { authorizationOf, openStorageService, type StorageService, tokenOf } from './support/storage-service.ts';
 
 const MIB = 1_048_576;
@@ -196,10 +197,10 @@ describe('on real connections', () => {
   });
 
   test('a body in tiny chunks is rejected', async () => {
-    const socket = await open(
-      `${signed('POST', 7, '/storage/tabs')}transfer-encoding: chunked\r\n\r\n${'1\r\n \r\n'.repeat(20_001)}`,
-    );
-    expect(await responseOf(socket)).toMatch(/^HTTP\/1.1 400.*connection: close/is);
+    const socket = await open(`${signed('POST', 7, '/storage/tabs')}transfer-encoding: chunked\r\n\r\n`);
+    const response = responseOf(socket);
+    await sendTinyChunks(socket, 40_000);
+    expect(await response).toMatch(/^HTTP\/1.1 400.*connection: close/is);
   });
 
   test('a connection with many pipelined requests is closed, and its slots are free again', async () => {

@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { query } from '../../../../app/services/syncstorage/mysql/database.ts';
 import { openMysqlRecords } from '../../../../app/services/syncstorage/mysql/store.ts';
@@ -159,8 +159,8 @@ test('a commit that is killed after copying its records stays invisible, and the
 });
 
 /** Returns a seeded source of integers below a bound. */
-function randomOf(stream: number): (bound: number) => number {
-  const values = fc.sample(fc.noBias(fc.nat()), { seed: SEED + stream, numRuns: 1000 });
+async function randomOf(stream: number): Promise<(bound: number) => number> {
+  const values = await fc.sample(fc.noBias(fc.nat()), { seed: SEED + stream, numRuns: 1000 });
   let drawn = 0;
   return (bound) => (values[drawn++ % values.length] ?? 0) % bound;
 }
@@ -191,7 +191,7 @@ test(`concurrent devices fit the model while instances and MySQL are killed (see
   const users = [10, 20].map((uid) => ({ uid, devices: new ConcurrentDevices() }));
   let isRunning = true;
   const runDevice = async ({ uid, devices }: (typeof users)[number], number: number) => {
-    const random = randomOf(uid + number);
+    const random = await randomOf(uid + number);
     const send = balance(uid, random);
     while (isRunning) {
       if (number === 0) await devices.poll(send);
@@ -201,7 +201,7 @@ test(`concurrent devices fit the model while instances and MySQL are killed (see
     }
   };
   const injectFaults = async () => {
-    const random = randomOf(0);
+    const random = await randomOf(0);
     const writes = () => Math.min(...users.map(({ devices }) => devices.times.size));
     const progress = () => {
       const goal = writes() + WRITES_BETWEEN_FAULTS + random(WRITES_BETWEEN_FAULTS);

@@ -1,7 +1,7 @@
 /** Tests the token server's success and error responses and their headers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pino } from 'pino';
 import { createAssertionKey } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { createAssigner } from '../../../../app/services/tokenserver/assigning.ts';
@@ -387,7 +387,7 @@ test('mutated assertions get a well-formed 401 and do not affect later requests'
     fc.string(),
   );
   await fc.assert(
-    fc.asyncProperty(mutation, async (text) => {
+    fc.property(mutation, async (text) => {
       const authorization = `BrowserID ${text.replace(/[^\x20-\x7e]/g, '')}`;
       const { status, headers, body } = await service.ask({ authorization });
       if (status === 200) expect(bytesOf(text)).toEqual(bytesOf(good));

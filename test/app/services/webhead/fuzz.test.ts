@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LightMyRequestResponse } from 'fastify';
 import { SERVICE_ERRORS } from '../../../../app/domain/accounts/service-errors.ts';
 import { deriveToken, TOKEN_KINDS, type TokenKind } from '../../../../app/domain/accounts/tokens.ts';
@@ -308,7 +308,7 @@ test(
     const routes = allRoutes(accounts.service);
     const seen = new Set<number>();
     await fc.assert(
-      fc.asyncProperty(someRequest, async (some) => {
+      fc.property(someRequest, async (some) => {
         const route = routes[some.route % routes.length];
         if (route === undefined) throw new Error('no route');
         const request = requestOf(some, route);

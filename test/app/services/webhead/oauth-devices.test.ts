@@ -101,7 +101,7 @@ test('a large command queue is delivered over several responses', async () => {
   };
   for (let sent = 0; sent < 40; sent += 1) await accounts().fixture.store.addDeviceCommand(message);
   const received = new Set<number>();
-  for (let answer: CommandsResponse = { index: 0, last: false, messages: [] }; !answer.last; ) {
+  for (let answer: CommandsResponse = { index: 0, last: false, messages: [] }; !answer.last;) {
     const path = `/v1/account/device/commands?index=${answer.index + 1}`;
     answer = (await get(path, signedBy(user.sessionToken, 'GET', path))) as CommandsResponse;
     for (const { index } of answer.messages) received.add(index);

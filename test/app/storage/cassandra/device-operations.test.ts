@@ -1,7 +1,7 @@
 /** Tests that a device and its session stay consistent after failed writes and races. */
 
 import { beforeEach, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
@@ -87,7 +87,7 @@ async function race(
 
 test('no live session keeps a device that is destroyed during a move, in any interleaving', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.scheduler(), async (scheduler) => {
+    fc.property(fc.scheduler(), async (scheduler) => {
       await begin();
       const [, killed] = await race(
         scheduler,
@@ -104,7 +104,7 @@ test('no live session keeps a device that is destroyed during a move, in any int
 
 test('sessions and the device list agree after a move races with a sign-out', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.scheduler(), async (scheduler) => {
+    fc.property(fc.scheduler(), async (scheduler) => {
       await begin();
       await race(
         scheduler,

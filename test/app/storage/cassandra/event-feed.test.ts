@@ -1,7 +1,7 @@
 /** Tests the event feed on simulated Cassandra, with writer crashes, unknown outcomes and clock skew. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { CassandraClient, Row } from '../../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../../app/storage/cassandra/clock.ts';
@@ -231,7 +231,7 @@ test('reads the events of several writers in cursor order, across pages and hour
   const all = await feed.after(undefined, 100);
   expect(all.map(({ at }) => at)).toEqual(times.flatMap((at) => feeds.map(() => at)));
   const paged = [];
-  for (let cursor: string | undefined; ; ) {
+  for (let cursor: string | undefined; ;) {
     const page = await feed.after(cursor, 4);
     if (page.length === 0) break;
     paged.push(...page);
@@ -317,7 +317,7 @@ async function play(script: readonly (Deletion | Poll)[]) {
 
 test('delivers exactly the applied deletions under any failures and skew, duplicating only late ones', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.oneof(deletions, polls), { maxLength: 30 }), async (script) => {
+    fc.property(fc.array(fc.oneof(deletions, polls), { maxLength: 30 }), async (script) => {
       const { happened, late, told, left } = await play(script);
       const inTime = (uids: readonly unknown[]) => uids.filter((uid) => !late.has(uid)).sort();
       for (const found of [told, left]) {

@@ -1,7 +1,7 @@
 /** Tests how LWTs with unknown outcomes are resolved, using a client with scripted failures. */
 
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Row } from '../../../../app/storage/cassandra/client.ts';
 import { executeLwt, type Lwt, type LwtOptions } from '../../../../app/storage/cassandra/lwt.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
@@ -131,7 +131,7 @@ const scripts = fc.array(
 describe('with arbitrary losses, delays and concurrent writers', () => {
   test('a write reported as done was applied', async () => {
     await fc.assert(
-      fc.asyncProperty(scripts, async (script) => {
+      fc.property(scripts, async (script) => {
         const { ended, happened } = await runScript(script);
         if (!(ended instanceof Error) && ended.outcome === 'done') expect(happened.mine).toBe(true);
       }),
@@ -141,7 +141,7 @@ describe('with arbitrary losses, delays and concurrent writers', () => {
 
   test('a write reported as not done is never applied', async () => {
     await fc.assert(
-      fc.asyncProperty(scripts, async (script) => {
+      fc.property(scripts, async (script) => {
         const { ended, happened, endLate } = await runScript(script);
         endLate();
         const isCalledNotDone = ended instanceof Error ? !ended.outcomeUnknown : ended.outcome === 'moved';
@@ -153,7 +153,7 @@ describe('with arbitrary losses, delays and concurrent writers', () => {
 
   test('returns soon after the deadline', async () => {
     await fc.assert(
-      fc.asyncProperty(scripts, async (script) => {
+      fc.property(scripts, async (script) => {
         const { happened } = await runScript(script);
         // Allows for one in-flight read, one attempt and one backoff, each at its maximum.
         expect(happened.now).toBeLessThan(DEADLINE + 2 * 300 + 60);

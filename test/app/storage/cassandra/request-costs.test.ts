@@ -81,7 +81,7 @@ describe('request costs on Cassandra', () => {
 
   /** Waits for the background work that follows a response. */
   async function settled(): Promise<void> {
-    for (let before = -1; before !== recording.count() || recording.inFlight() > 0; ) {
+    for (let before = -1; before !== recording.count() || recording.inFlight() > 0;) {
       before = recording.count();
       await sleep(QUIET_MS);
       await Promise.allSettled(commands.flatMap(({ mock }) => mock.results.map(({ value }) => value)));

@@ -1,7 +1,7 @@
 /** Model-based test that compares the service with a reference model on random request sequences from three devices. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HOUR_MS } from '../../../../../app/platform/durations.ts';
 import { formatSyncTime, parseTime } from '../../../../../app/services/syncstorage/times.ts';
 import { CHANGES, type Change, createModel, DELETIONS, type Model, type Request } from '../support/model.ts';
@@ -76,7 +76,7 @@ export function historiesCases(open: OpenService): void {
   test('the service matches the model, and devices never miss a change', async () => {
     let uid = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(choices, { minLength: 20, maxLength: STEPS_MAX, size: 'max' }), async (history) => {
+      fc.property(fc.array(choices, { minLength: 20, maxLength: STEPS_MAX, size: 'max' }), async (history) => {
         uid += 1;
         service.clock.ms = START;
         const state: TestState = {

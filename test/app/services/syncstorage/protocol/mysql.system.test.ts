@@ -224,7 +224,7 @@ test('a download of ordinary records takes one statement for each page and its o
   }
   const questions = async () => Number((await sql("show global status like 'Questions'"))[0]?.['Value']);
   const pages = [];
-  for (let offset: unknown = ''; offset !== undefined; ) {
+  for (let offset: unknown = ''; offset !== undefined;) {
     const before = await questions();
     const { headers, json } = await send(
       'GET',

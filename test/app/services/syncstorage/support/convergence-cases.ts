@@ -1,7 +1,7 @@
 /** Replays two devices that meet an empty storage, in every order of one interruption and in seeded random orders. */
 
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HOUR_MS, MINUTE_MS } from '../../../../../app/platform/durations.ts';
 import { SEED } from '../../../../support/seed.ts';
 import { ENGINES, SimulatedDesktop, SimulatedPhone } from './simulated-devices.ts';
@@ -175,7 +175,7 @@ export function convergenceCases(instances: () => readonly [Instance, ...Instanc
         declined: fc.subarray(['addons']),
         wasDeleted: fc.boolean(),
       });
-      const property = fc.asyncProperty(setups, RANDOM_STEPS, (setup, steps) =>
+      const property = fc.property(setups, RANDOM_STEPS, (setup, steps) =>
         expectConvergence({ ...setup, kinds, checksDataTypes: true }, storyOf(steps)),
       );
       return fc.assert(property, { seed: SEED, numRuns: RANDOM_RUNS });

@@ -38,7 +38,7 @@ export function withHistoryRequests(device: SendRequest, page: SendRequest) {
     /** The payloads of all versions, newest first. */
     payloads: async () => {
       const payloads: string[] = [];
-      for (let offset: string | undefined = ''; offset !== undefined; ) {
+      for (let offset: string | undefined = ''; offset !== undefined;) {
         const { versions, nextOffset }: PasswordHistoryPage = await list(offset);
         payloads.push(...versions.map(({ payload }) => payload));
         offset = nextOffset;

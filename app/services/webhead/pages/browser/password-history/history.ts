@@ -75,7 +75,7 @@ const writeKey = (id: string, ms: number) => `${Math.round(ms)} ${id}`;
 export async function downloadHistory(call: CallStorage): Promise<PasswordHistoryPage> {
   const { body: first } = await call<PasswordHistoryPage>(PASSWORD_HISTORY_PATH);
   const versions = [...first.versions];
-  for (let { nextOffset } = first; nextOffset !== undefined; ) {
+  for (let { nextOffset } = first; nextOffset !== undefined;) {
     const { body } = await call<PasswordHistoryPage>(
       `${PASSWORD_HISTORY_PATH}?offset=${encodeURIComponent(nextOffset)}`,
     );
