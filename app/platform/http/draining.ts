@@ -38,10 +38,12 @@ const DISCONNECT_TIMEOUT_MS = 1000;
 export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: number }): void {
   let draining = false;
   const allSockets = trackSockets(app, 'connection');
-  // Connections without a request yet. With TLS, requests arrive on the TLS socket rather than the TCP socket.
-  const socketsWithoutRequest = trackSockets(app, app.server instanceof TlsServer ? 'secureConnection' : 'connection');
-  // Not a hook, which would miss the requests for other services on a box's main port.
-  app.server.on('request', ({ socket }) => socketsWithoutRequest.delete(socket));
+  // With TLS, requests arrive on the TLS socket rather than the TCP socket.
+  const httpSockets = trackSockets(app, app.server instanceof TlsServer ? 'secureConnection' : 'connection');
+  const unsentResponses = countUnsentResponses(app);
+  // `close` calls this method. Node's own version would also reset a new connection whose request is still in transit,
+  // and one whose client is still reading its response.
+  app.server.closeIdleConnections = () => destroyAll(httpSockets, (socket) => unsentResponses.get(socket) === 0);
   // Set the header when responding, so that it also covers requests that were in flight when shutdown began.
   app.addHook('onSend', (_request, reply, _payload, done) => {
     if (draining) reply.raw.setHeader('connection', 'close');
@@ -51,17 +53,8 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
   app.decorate('drainAndClose', async () => {
     draining = true;
     if (app.server.listening) await waitForConnectionsToClose(app, drainMs);
-    // `close` calls this method, which would also reset a new connection whose request is still in transit.
-    const closeIdleConnections = app.server.closeIdleConnections.bind(app.server);
-    app.server.closeIdleConnections = () => {
-      if (socketsWithoutRequest.size === 0) closeIdleConnections();
-    };
-    const endGracePeriod = () => {
-      destroyAll(socketsWithoutRequest);
-      closeIdleConnections();
-    };
     const timers = [
-      setTimeout(endGracePeriod, FIRST_REQUEST_TIMEOUT_MS),
+      setTimeout(() => destroyAll(httpSockets, (socket) => !unsentResponses.has(socket)), FIRST_REQUEST_TIMEOUT_MS),
       setTimeout(() => destroyAll(allSockets), IN_FLIGHT_TIMEOUT_MS),
     ];
     await app.close().finally(() => {
@@ -79,6 +72,18 @@ function trackSockets({ server }: FastifyInstance, event: 'connection' | 'secure
     socket.once('close', () => sockets.delete(socket));
   });
   return sockets;
+}
+
+/** Counts each socket's responses that are not completely sent. A socket has no entry before its first request. */
+function countUnsentResponses({ server }: FastifyInstance): WeakMap<Socket, number> {
+  const counts = new WeakMap<Socket, number>();
+  const add = (socket: Socket, change: number) => counts.set(socket, (counts.get(socket) ?? 0) + change);
+  // Not a hook, which would miss the requests for other services on a box's main port.
+  server.on('request', ({ socket }, response) => {
+    add(socket, 1);
+    response.on('finish', () => add(socket, -1));
+  });
+  return counts;
 }
 
 /**
@@ -99,8 +104,8 @@ async function leaveCluster(): Promise<void> {
   });
 }
 
-function destroyAll(sockets: ReadonlySet<Socket>): void {
-  for (const socket of sockets) socket.destroy();
+function destroyAll(sockets: ReadonlySet<Socket>, matches: (socket: Socket) => boolean = () => true): void {
+  for (const socket of sockets) if (matches(socket)) socket.destroy();
 }
 
 /** Waits until all clients have closed their connections, for at most `drainMs`. */

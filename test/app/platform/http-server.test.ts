@@ -204,6 +204,32 @@ describe('graceful shutdown', () => {
     expect(await silent.closed).toBe('');
   });
 
+  test('closes an idle connection at once, but lets a slow client read its response', async () => {
+    const app = createHttpServer({ bodyBytesMax: 100, drainMs: 0 });
+    const large = 'x'.repeat(32_000_000);
+    app.get('/small', async () => 'x');
+    app.get('/large', async () => large);
+    await app.listen({ host: '127.0.0.1', port: 0 });
+    const request = async (path: string) => {
+      const socket = connect(listeningPort(app), '127.0.0.1');
+      socket.write(`GET ${path} HTTP/1.1\r\nhost: x\r\n\r\n`);
+      await once(socket, 'readable');
+      return socket;
+    };
+    const idle = await request('/small');
+    const slow = await request('/large');
+    opened.push({ app, sockets: [idle, slow] });
+    await withFakeTimers(async (advance) => {
+      const closing = app.drainAndClose();
+      await once(idle.resume(), 'close');
+      await advance(5999);
+      for await (const _chunk of slow) if (slow.bytesRead > large.length) break;
+      await advance(1);
+      await closing;
+    });
+    expect(slow.bytesRead).toBeGreaterThan(large.length);
+  });
+
   test('aborts a stalled upload and a hung request after six seconds', async () => {
     const { app, speak, arrived } = await startServer();
     const requests: IncomingMessage[] = [];
