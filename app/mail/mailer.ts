@@ -65,13 +65,15 @@ export function toNodemailerMessage({ to, headers, ...mail }: RenderedMail) {
 }
 
 /**
- * nodemailer rejects some addresses that an account can have, such as one that starts with a dot, before it contacts
- * the server. @returns undefined for any other error
+ * Before it contacts the server, nodemailer rejects some addresses that we accept, such as one that starts with a dot.
+ * @returns undefined for any other error
  */
-export function malformedRecipientFailure(error: unknown): MailFailed | undefined {
-  const { command, rejectedErrors } = error as { readonly command?: string; readonly rejectedErrors?: unknown };
-  if (command !== 'API' || rejectedErrors === undefined) return undefined;
-  return new MailFailed('the recipient is not a valid address', { fault: 'address' });
+export function malformedAddressFailure(error: unknown): MailFailed | undefined {
+  const { code, command, rejectedErrors } = error as { code?: string; command?: string; rejectedErrors?: unknown };
+  if (code !== 'EENVELOPE' || command !== 'API') return undefined;
+  return rejectedErrors === undefined
+    ? new MailFailed('the mail transport failed: the configured sender is not a valid address', { fault: 'server' })
+    : new MailFailed('the recipient is not a valid address', { fault: 'address' });
 }
 
 export interface Mailer {

@@ -1,7 +1,7 @@
 /** The Amazon SES mail transport. */
 
 import { createTransport } from 'nodemailer';
-import { MailFailed, type MailTransport, malformedRecipientFailure, toNodemailerMessage } from './mailer.ts';
+import { MailFailed, type MailTransport, malformedAddressFailure, toNodemailerMessage } from './mailer.ts';
 
 const ATTEMPTS_MAX = 2;
 /** Per-attempt timeouts. Without them the SDK would hang on a dead connection instead of retrying on a new one. */
@@ -48,7 +48,7 @@ export async function openSesTransport({
       try {
         await abortableTransport(signal).sendMail({ ...toNodemailerMessage(mail), ...sesOptions, signal });
       } catch (error) {
-        throw malformedRecipientFailure(error) ?? toMailFailed(error as Error);
+        throw malformedAddressFailure(error) ?? toMailFailed(error as Error);
       }
     },
     close: () => sesClient.destroy(),

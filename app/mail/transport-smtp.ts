@@ -5,7 +5,7 @@ import { createTransport } from 'nodemailer';
 import type * as z from 'zod';
 import { isLoopback, withoutBrackets } from '../platform/http/addresses.ts';
 import { privateCaAdvice } from '../platform/http/extra-ca.ts';
-import { MailFailed, type MailTransport, malformedRecipientFailure, toNodemailerMessage } from './mailer.ts';
+import { MailFailed, type MailTransport, malformedAddressFailure, toNodemailerMessage } from './mailer.ts';
 import type { smtpLogin } from './smtp-login.ts';
 
 /** Generous, because some servers delay their greeting to unknown clients and scan a message before accepting it. */
@@ -68,7 +68,7 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
       try {
         await transport.sendMail({ ...toNodemailerMessage(mail), signal });
       } catch (error) {
-        throw malformedRecipientFailure(error) ?? toMailFailed(error as SmtpError, options);
+        throw malformedAddressFailure(error) ?? toMailFailed(error as SmtpError, options);
       }
     },
     close: () => transport.close(),

@@ -164,6 +164,16 @@ describe('SMTP', () => {
     await expect(mailer.send({ kind: 'email-verified', to, context }, ID)).rejects.toMatchObject({ fault: 'address' });
   });
 
+  test('names a malformed sender as the cause', async () => {
+    const transport = openSmtpTransport({ host: '127.0.0.1', port: (await startSink()).port, tls: false });
+    const mailer = openMailer({ ...SETTINGS, sender: 'no-reply@example..org', transport });
+    closing.push(() => mailer.close());
+    await expect(mailer.send({ kind: 'email-verified', to: TO, context }, ID)).rejects.toMatchObject({
+      fault: 'server',
+      message: expect.stringContaining('the configured sender is not a valid address'),
+    });
+  });
+
   test('the sink keeps only the newest emails', () => {
     const mailboxes = createMailboxes(Date.now);
     for (let index = 0; index < 150; index += 1) {
