@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Downloads what the container tests need into .cache/docker. Run as root.
-# The engines are those of Debian 12 and 13, and Caddy is conda-forge's. Delete the folder to get newer versions.
+# The engines are those of Debian 12 and 13, and Caddy is conda-forge's. Delete the folder to get newer versions,
+# or if Node lacks a library in the stand-in image.
 # Nothing is installed, because Docker's packages would start a service that changes this host's network.
 set -euo pipefail
 

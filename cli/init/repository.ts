@@ -23,12 +23,12 @@ export const PACKAGE_MANAGERS: readonly PackageManager[] = [
   {
     lockfiles: ['pnpm-lock.yaml', 'pnpm-workspace.yaml'],
     install: ['pnpm', 'install', '--no-frozen-lockfile'],
-    installInCi: 'corepack enable && pnpm install --frozen-lockfile',
+    installInCi: 'npm install --global corepack && corepack enable && pnpm install --frozen-lockfile',
   },
   {
     lockfiles: ['yarn.lock'],
     install: ['yarn', 'install'],
-    installInCi: 'corepack enable && yarn install --frozen-lockfile',
+    installInCi: 'npm install --global corepack && corepack enable && yarn install --frozen-lockfile',
   },
   {
     lockfiles: ['bun.lock', 'bun.lockb'],

@@ -246,7 +246,7 @@ function witnessNodes(candidates: Candidates): readonly RingNodeLocation[] {
 
 /** Groups a region's Cassandra nodes by zone. Each zone is a rack. */
 function nodesByZone(region: Region): ReadonlyMap<string, readonly RingNode[]> {
-  // `picl-idp/cdk` runs on Node 20, which has no `Map.groupBy`.
+  // Existing apps may load `picl-idp/cdk` on Node 20, which has no `Map.groupBy`.
   return new Map(region.ringNodes.map(({ zone }) => [zone, region.ringNodes.filter((node) => node.zone === zone)]));
 }
 

@@ -1,9 +1,8 @@
-/** Uses both entry points of the packed package on the oldest Node that `package.json` allows. */
+/** Uses both entry points of the packed package on the oldest Node that programs for released versions use. */
 
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import manifest from '../../../package.json' with { type: 'json' };
 import { startBox } from '../../../tools/rigs/box.ts';
 import { dev } from '../../fixtures/regions/dev.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
@@ -32,11 +31,6 @@ beforeAll(async () => {
   symlinkSync(resolve('node_modules'), join(packageRoot, 'node_modules'));
 });
 afterAll(() => folder.remove());
-
-test('this is the oldest major version that package.json allows', async () => {
-  const [major] = (await run(oldNode, '--print', 'process.versions.node')).split('.');
-  expect(manifest.engines.node).toBe(`>=${major}`);
-});
 
 test('picl-idp signs a user up', async () => {
   const box = await startBox({ isInMemory: true });
