@@ -39,10 +39,14 @@ export async function buildBaseImages(host: DockerHost, projects: readonly strin
   writeFileSync(join(caddy, 'Dockerfile'), CADDY_IMAGE);
 
   cpSync(join(DOWNLOADS, 'debian.tar'), join(host.home, 'debian.tar'));
-  const [, nodeName] = /^ARG BASE_IMAGE=(.+)$/m.exec(readFileSync('Dockerfile', 'utf8')) ?? [];
+  // An earlier release may name another version of Node.
+  const nodeTags = projects.map((project) => {
+    const [, name] = /^ARG BASE_IMAGE=(.+)$/m.exec(readFileSync(join(project, 'Dockerfile'), 'utf8')) ?? [];
+    return `--tag ${name}`;
+  });
   const [, caddyName] = /^ +image: (.*caddy.*)$/m.exec(readFileSync('compose.yaml', 'utf8')) ?? [];
   await host.run(`docker import debian.tar debian
-    docker build --tag ${nodeName} node-image
+    docker build ${nodeTags.join(' ')} node-image
     docker build --tag ${caddyName} caddy-image
     rm -r debian.tar node-image caddy-image`);
 }
