@@ -13,7 +13,7 @@ import { startStandInAccount } from '../../../support/stand-in-account.ts';
 const COMMAND_TIMEOUT_MS = 600_000;
 /** `npm run` and Jest pass this clone's settings and paths on. Proxy and CA settings stay, because npm needs them. */
 const INHERITED =
-  /^(npm_(package|lifecycle|config_(ignore_scripts|allow_scripts|(local_|global_)?prefix|globalconfig|omit_))|NODE_(ENV|COMPILE_CACHE))/;
+  /^(npm_(package|lifecycle|config_(ignore_scripts|allow_scripts|(local_|global_)?prefix|globalconfig|omit_))|NODE_(ENV|COMPILE_CACHE)|TEST_FAILURES_FILE)/;
 
 const ENV = {
   ...Object.fromEntries(Object.entries(withoutAwsSettings(process.env)).filter(([name]) => !INHERITED.test(name))),
