@@ -87,12 +87,12 @@ VPCBackend._filter_endpoint_services = staticmethod(filter_endpoint_services)  #
 list_versions = SecretsManagerBackend.list_secret_version_ids
 
 
-def list_dated_versions(backend: SecretsManagerBackend, secret_id: str) -> str:
+def list_dated_versions(backend: SecretsManagerBackend, secret_id: str) -> dict[str, Any]:
     """Returns the real creation dates. Moto reports the current time for every secret version."""
-    listed = json.loads(list_versions(backend, secret_id))
+    listed = list_versions(backend, secret_id)
     for version in listed["Versions"]:
         version["CreatedDate"] = backend.secrets[secret_id].versions[version["VersionId"]]["createdate"]
-    return json.dumps(listed)
+    return listed
 
 
 SecretsManagerBackend.list_secret_version_ids = list_dated_versions  # type: ignore[method-assign]
