@@ -197,9 +197,11 @@ describe('on real connections', () => {
   });
 
   test('a body in tiny chunks is rejected', async () => {
+    const arriving = once(service.app.server, 'request');
     const socket = await open(`${signed('POST', 7, '/storage/tabs')}transfer-encoding: chunked\r\n\r\n`);
     const response = responseOf(socket);
-    await sendTinyChunks(socket, 40_000);
+    await arriving;
+    await sendTinyChunks(socket, 20_001);
     expect(await response).toMatch(/^HTTP\/1.1 400.*connection: close/is);
   });
 
