@@ -101,7 +101,7 @@ function trackResponses({ server }: FastifyInstance): ConnectionStates {
 
 /**
  * Disconnects a worker from the `node:cluster` primary and waits for the acknowledgment. Until then, the primary may
- * still pass new connections to the worker, which passes them back. Those connections would hang forever if the worker
+ * still pass new connections to the worker, which passes them back. Those connections would be reset if the worker
  * exited first.
  */
 async function leaveCluster(): Promise<void> {
