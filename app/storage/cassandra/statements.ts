@@ -100,7 +100,10 @@ export const STATEMENTS = {
   // picl.one_time_tokens: single-use tokens, such as those for a password reset
   readToken: `SELECT ${selectList(TOKEN)}, dead_at, spent_by FROM picl.one_time_tokens WHERE stored_id = :stored_id`,
   createToken: `INSERT INTO picl.one_time_tokens ${insertClause(TOKEN)} IF NOT EXISTS USING TTL :seconds`,
-  /** Uses the token up. Of several concurrent callers in a region, only one succeeds. */
+  /**
+   * Uses the token up. Of several concurrent callers in a region, only one succeeds. `spent_by` holds the IDs of uses and
+   * guesses. The column `taken_by` must stay, because 0.9.0 and earlier read and write it.
+   */
   takeToken: `UPDATE picl.one_time_tokens USING TTL :seconds SET dead_at = :dead_at, spent_by = spent_by + :spent_by
     WHERE stored_id = :stored_id IF kind = :kind AND dead_at = null`,
   /**
