@@ -106,6 +106,10 @@ interface ClusterMessage {
   readonly ack?: number;
 }
 
+interface ConnectionHandle {
+  close(): void;
+}
+
 /**
  * Closes the connection that the primary was passing to a worker when the worker crashed. `node:cluster` keeps such a
  * connection open forever, so its client would get neither a response nor an error. Node has no public API for this.
@@ -113,9 +117,9 @@ interface ClusterMessage {
 function closeUnacceptedConnections(worker: ChildProcess): void {
   // A fork that failed for lack of file descriptors has no `send`.
   if (!worker.connected) return;
-  const unacknowledged = new Map<number | undefined, { close(): void }>();
+  const unacknowledged = new Map<number | undefined, ConnectionHandle>();
   worker.send = new Proxy(worker.send, {
-    apply: (send, target, parameters: [ClusterMessage, { close(): void }]) => {
+    apply: (send, target, parameters: [ClusterMessage, ConnectionHandle]) => {
       const [message, connection] = parameters;
       if (message.act === 'newconn') unacknowledged.set(message.seq, connection);
       return Reflect.apply(send, target, parameters);
