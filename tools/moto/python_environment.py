@@ -1,6 +1,9 @@
 """Atomically creates a Python virtual environment for tests, unless it already exists.
 
 Usage: python3 python_environment.py FOLDER PACKAGE...
+
+Run a package with `FOLDER/bin/python -m`. Its scripts in `bin/` do not start, because they name the temporary folder
+in which the environment was created.
 """
 
 import os

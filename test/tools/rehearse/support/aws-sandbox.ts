@@ -91,7 +91,7 @@ const program = `env -i NODE_EXTRA_CA_CERTS=/run/authority.pem ${process.execPat
 const service = await runInNamespace(machine.name, program);
 const calls = aws.calls.map(({ operation, caller, status }) => `${caller} ${operation} ${status}`);
 
-const [awsCommand = ''] = process.argv.slice(2);
+const [awsCliFolder = ''] = process.argv.slice(2);
 const operator = {
   ...process.env,
   AWS_ENDPOINT_URL: aws.url,
@@ -99,9 +99,9 @@ const operator = {
   AWS_EC2_METADATA_DISABLED: 'true',
   AWS_ACCESS_KEY_ID: 'operator',
   AWS_SECRET_ACCESS_KEY: 'operator',
-  PATH: `${process.cwd()}/tools/rehearse/session:${awsCommand}/bin:${process.env['PATH']}`,
+  PATH: `${process.cwd()}/tools/rehearse/session:${process.env['PATH']}`,
 };
-const session = `aws ssm start-session --target ${machine.instanceId}`;
+const session = `${awsCliFolder}/bin/python -m awscli ssm start-session --target ${machine.instanceId}`;
 const shell = await run('sh', ['-c', `echo 'ip -4 -o addr show ens5; echo $$' | ${session}`], operator);
 
 const remoteServer = createServer((_, response) => response.end('beyond the machine'));
