@@ -14,6 +14,12 @@ jest.setTimeout(START_TIMEOUT_MS);
 
 const INSTANCE = 'box.us-east-1';
 const KEYRING = '/var/lib/picl-idp/box/secrets/sealing-keyring.json';
+const BALLAST = '/var/lib/picl-idp/ballast';
+/** Allocates in steps, because XFS can refuse a single request for nearly all of its free space. */
+const FILL_DISK = `touch ${BALLAST}
+for size in 1G 32M 1M 32K; do
+  while fallocate --offset $(stat --format=%s ${BALLAST}) --length $size ${BALLAST} 2>/dev/null; do :; done
+done`;
 const cleanup = new AsyncDisposableStack();
 let rehearsal: TestRehearsal;
 
@@ -61,12 +67,12 @@ test('terminating the instance of an unhealthy box brings it back', async () => 
 });
 
 test('the journal says that a backup lacks space, and the backup then starts by hand', async () => {
-  const free = 'df --output=avail --block-size=1 /var/lib/picl-idp | tail -n 1';
-  await shell(rehearsal, INSTANCE, `fallocate --length $(($(${free}) - 100000)) /var/lib/picl-idp/ballast`);
+  await shell(rehearsal, INSTANCE, FILL_DISK);
   expect(await rehearsal.exec(INSTANCE, 'systemctl', 'start', 'picl-idp-box-backup')).toMatchObject({ code: 1 });
   const diagnosis = await follow(['Box backup is missing'], { except: /systemctl start/ });
-  await shell(rehearsal, INSTANCE, 'rm /var/lib/picl-idp/ballast');
-  expect(diagnosis).toEqual([prints('Starting session'), prints(/space|disk is full/)]);
+  await shell(rehearsal, INSTANCE, `rm ${BALLAST}`);
+  // XFS keeps a small reserve, which decides whether creating a folder fails before the check of free space does.
+  expect(diagnosis).toEqual([prints('Starting session'), prints(/no space left|kB free, and this needs more/i)]);
   expect(await follow(['Box backup is missing'])).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
   const { output } = await operatorShell(rehearsal)('npx picl-idp backups restore dev');
   expect(output).toMatch(/\d{4}-\d\d-\d\dT/);
