@@ -127,6 +127,8 @@ function checkOptionalTls(value: BoxConfig, report: ReportIssue): void {
 
 function checkBackups(value: BoxConfig, report: ReportIssue): void {
   const { BOX_BACKUPS: folder } = value;
+  if (value.BOX_NIGHTLY_BACKUPS === false && folder !== undefined)
+    report('BOX_BACKUPS', 'unset when BOX_NIGHTLY_BACKUPS turns backups off');
   if (folder === undefined) {
     for (const name of ['BOX_BACKUP_DAYS', 'BOX_BACKUP_WEEKS'] as const)
       if (value[name] !== undefined) report(name, 'only with BOX_BACKUPS');

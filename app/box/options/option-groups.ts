@@ -63,7 +63,14 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   },
   {
     heading: 'Operation:',
-    settings: ['BOX_BACKUP_DAYS', 'BOX_BACKUP_WEEKS', 'BOX_METRICS_PORT', 'BOX_SEPARATE_PROCESSES', 'BOX_PROCESSES'],
+    settings: [
+      'BOX_NIGHTLY_BACKUPS',
+      'BOX_BACKUP_DAYS',
+      'BOX_BACKUP_WEEKS',
+      'BOX_METRICS_PORT',
+      'BOX_SEPARATE_PROCESSES',
+      'BOX_PROCESSES',
+    ],
   },
   {
     heading: 'Other databases and storage nodes:',

@@ -96,6 +96,11 @@ export const BOX_OPTIONS = {
     // An empty argument must fail validation, instead of selecting the working directory.
     { parse: (folder) => (folder === '' ? ' ' : resolve(folder)) },
   ),
+  BOX_NIGHTLY_BACKUPS: option(
+    '--no-backups',
+    'make no backups, neither at night nor before a migration',
+    flag.optional(),
+  ),
   BOX_BACKUP_DAYS: option(
     '--backup-days <number>',
     'number of daily backups to keep (default: 7)',

@@ -18,6 +18,8 @@ import { describePastedTokenUrls } from './pasted-token-urls.ts';
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
   ([setting, { flags, help, defaultValue, parse = String, isRepeatable }]) => {
     const option = new Option(flags, help).default(defaultValue);
+    // Commander would store --backups and --no-backups in one value, so that the last one wins.
+    if (setting === 'BOX_NIGHTLY_BACKUPS') option.attributeName = () => 'nightlyBackups';
     if (isRepeatable) option.argParser(appendToList);
     if (setting === 'BOX_SIGN_UP') option.argParser(rejectContradiction);
     return { setting, parse, option };

@@ -10,6 +10,8 @@ test.each([
   [['--backup-days', '3'], '--backup-days: got "3", allowed: only with --backups'],
   [['--backup-weeks', '0'], '--backup-weeks: got "0", allowed: only with --backups'],
   [['--backups', '/srv/backups', '--backup-days', '0'], 'a whole number from 1 to 365'],
+  [['--backups', '/srv/backups', '--no-backups'], 'unset when --no-backups turns backups off'],
+  [['--no-backups', '--backups', '/srv/backups'], 'unset when --no-backups turns backups off'],
   [['--backups', ''], 'an absolute path'],
   [['--backups', '/srv/data'], 'a folder outside --data'],
   [['--backups', '/srv/data/..nightly'], 'a folder outside --data'],
@@ -22,3 +24,9 @@ test.each([
 test.each(['/srv', '/srv/data-backups'])('accepts the folder %s', (folder) =>
   expect(load('--backups', folder).BOX_BACKUPS).toBe(folder),
 );
+
+test('--no-backups has a variable of its own', () => {
+  expect(load('--no-backups').BOX_NIGHTLY_BACKUPS).toBe(false);
+  expect(load('--no-backups').BOX_BACKUPS).toBeUndefined();
+  expect(load().BOX_NIGHTLY_BACKUPS).toBeUndefined();
+});
