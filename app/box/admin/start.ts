@@ -12,7 +12,7 @@ import { readDbwriterConfig } from '../../services/dbwriter/config.ts';
 import { openTransport } from '../../services/dbwriter/mails/transport.ts';
 import type { MonitoringContext } from '../health/monitoring.ts';
 import { LOOPBACK, trustedProxyCount } from '../network/listening.ts';
-import { storageQuotaOf } from '../plan/built-in-storage.ts';
+import { passwordHistoryDaysOf, storageQuotaOf } from '../plan/built-in-storage.ts';
 import type { BoxPlan } from '../plan/roles.ts';
 import type { Stoppable } from '../processes/shutdown.ts';
 import { registerAccountRoutes } from './account-routes.ts';
@@ -67,7 +67,7 @@ export async function startAdmin(plan: BoxPlan, context: AdminContext): Promise<
   const mail = describeMail(dbwriterConfig, plan.mailUrl);
   // Opened at the start, like the dbwriter's, so that a test cannot pass with a login that the dbwriter has not read.
   const transport = await openTransport(dbwriterConfig);
-  const passwordHistoryDays = config.BOX_PASSWORD_HISTORY_DAYS ?? 0;
+  const passwordHistoryDays = (plan.builtInStorage && passwordHistoryDaysOf(config)) ?? 0;
   const registerRoutes = (api: FastifyInstance) => {
     registerStatusRoutes(api, { folder, writer, checkHealth, backups, mail, passwordHistoryDays, log });
     registerMailRoutes(api, { mail, transport, now, log });

@@ -196,7 +196,7 @@ export const BOX_OPTIONS = {
   ),
   BOX_PASSWORD_HISTORY_DAYS: option(
     '--password-history <days>',
-    "keep deleted and overwritten saved passwords this long, so that users can restore them; 0 erases everyone's history (default: off)",
+    "keep deleted and overwritten saved passwords this long, so that users can restore them; 0 erases everyone's history and turns it off (default: 30 with local accounts, SQLite and the built-in storage service)",
     integerFrom(0, PASSWORD_HISTORY_DAYS_MAX).optional(),
   ),
   BOX_OAUTH_CLIENTS: option(

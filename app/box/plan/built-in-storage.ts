@@ -1,6 +1,6 @@
 /**
  * Determines whether the box (the single-host deployment) runs its built-in Sync storage service, and the service's
- * port, URL, quota and capacity.
+ * port, URL, quota, capacity and password history.
  * A storage node is a server that holds users' Sync data, and is identified by its URL. The built-in service is one
  * such node; the operator can use external nodes instead.
  */
@@ -10,7 +10,7 @@ import { localUrlHost } from '../../platform/http/addresses.ts';
 import type { StorageHistory } from '../data-folder/storage-history.ts';
 import { LOOPBACK, usesOwnPort } from '../network/listening.ts';
 import { NO_PORT, type RequestedPort } from '../network/ports.ts';
-import type { BoxConfig } from '../options/config.ts';
+import { type BoxConfig, storeKindOf } from '../options/config.ts';
 
 /** The default port of storage nodes. A development box directs its users to it. */
 const DEFAULT_STORAGE_PORT = 8000;
@@ -20,6 +20,7 @@ export const DEFAULT_STORAGE_NODE = loopbackUrl(DEFAULT_STORAGE_PORT);
 const PRODUCTION_QUOTA_MIB = 1000;
 /** The default number of users in production, which keeps open sign-up from filling the disk. */
 export const DEFAULT_STORAGE_CAPACITY = 100;
+const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
 
 /**
  * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with
@@ -129,4 +130,13 @@ export function storageQuotaOf({
 /** Returns the number of users with which a new node is registered, or undefined for the dbwriter's default. */
 export function storageCapacityOf(config: BoxConfig): number | undefined {
   return config.BOX_STORAGE_CAPACITY ?? (config.BOX_PRODUCTION ? DEFAULT_STORAGE_CAPACITY : undefined);
+}
+
+/**
+ * Returns the days for which the built-in storage service keeps the password history. 0 erases it. The result is
+ * undefined if the history cannot run, and the operator has not asked to erase it.
+ */
+export function passwordHistoryDaysOf(config: BoxConfig): number | undefined {
+  const canRun = config.BOX_ACCOUNTS === undefined && storeKindOf(config) === 'sqlite';
+  return config.BOX_PASSWORD_HISTORY_DAYS ?? (canRun ? DEFAULT_PASSWORD_HISTORY_DAYS : undefined);
 }

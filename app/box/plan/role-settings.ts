@@ -18,7 +18,13 @@ import type { LocalStorage } from '../node-secrets/local-storage.ts';
 import { accountsServiceOf } from '../options/accounts-service.ts';
 import type { BoxConfig } from '../options/config.ts';
 import { optional } from '../options/optional.ts';
-import { resolveStorageNode, storageCapacityOf, storageListenHost, storageQuotaOf } from './built-in-storage.ts';
+import {
+  passwordHistoryDaysOf,
+  resolveStorageNode,
+  storageCapacityOf,
+  storageListenHost,
+  storageQuotaOf,
+} from './built-in-storage.ts';
 import { mailTransportSettings } from './mail-settings.ts';
 import { hashingThreads, webheadProcesses } from './sizing.ts';
 
@@ -167,7 +173,7 @@ function callTimeoutMs({ cassandra, mysql }: RoleContext): number {
 }
 
 export function webheadSettings(context: RoleContext) {
-  const { config, ports, data, release, publicUrl, tokenServerUrl, certificate } = context;
+  const { config, ports, data, release, publicUrl, tokenServerUrl, builtInStorage, certificate } = context;
   const { BOX_PRODUCTION: production, BOX_OAUTH_CLIENTS: clients } = config;
   const processes = webheadProcesses(config);
   return {
@@ -183,7 +189,7 @@ export function webheadSettings(context: RoleContext) {
     ...optional('WEBHEAD_MAIL', config.BOX_MAIL),
     ...(config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined && { WEBHEAD_SIGN_UP_FORM: false }),
     WEBHEAD_PAIRING: processes === 1,
-    ...optional('WEBHEAD_PASSWORD_HISTORY_DAYS', config.BOX_PASSWORD_HISTORY_DAYS || undefined),
+    ...optional('WEBHEAD_PASSWORD_HISTORY_DAYS', (builtInStorage && passwordHistoryDaysOf(config)) || undefined),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),
     ...storeSettings('WEBHEAD', context, processes),
     WEBHEAD_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
@@ -255,7 +261,7 @@ export function syncstorageSettings({ config, ports, data, certificate }: RoleCo
     SYNCSTORAGE_SQLITE_FILE: data.recordsFile,
     SYNCSTORAGE_SIGNING_SECRET: data.secrets.tokenSigning,
     ...optional('SYNCSTORAGE_QUOTA_MIB', storageQuotaOf(config)),
-    ...optional('SYNCSTORAGE_PASSWORD_HISTORY_DAYS', config.BOX_PASSWORD_HISTORY_DAYS),
+    ...optional('SYNCSTORAGE_PASSWORD_HISTORY_DAYS', passwordHistoryDaysOf(config)),
     SYNCSTORAGE_DRAIN_MS: DRAIN_MS,
   };
 }

@@ -350,8 +350,8 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       await expectAccessible();
     });
 
-    test('says that the password history is off, and lists what restores have left', async () => {
-      expect(await page.locator('#password-history').textContent()).toMatch(/^Off/);
+    test('says how long the password history lasts, and lists what restores have left', async () => {
+      expect(await page.locator('#password-history').textContent()).toMatch(/^On\. .* kept for 30 days$/);
       expect(await page.locator('#replaced').isVisible()).toBe(false);
       const folder = join(box.dataFolder, 'before-restore-1800000000000');
       mkdirSync(join(folder, 'secrets'), { recursive: true });

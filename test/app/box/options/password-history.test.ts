@@ -29,9 +29,8 @@ test.each([
   expect(() => daysOf(options)).toThrow(message);
 });
 
-test('the container takes BOX_PASSWORD_HISTORY_DAYS, and is off without it', () => {
+test('the container takes BOX_PASSWORD_HISTORY_DAYS', () => {
   const load = (variables: Readonly<Record<string, string>>) =>
     loadBoxConfig({ parameters: ['--container'], environment: { BOX_URL: 'https://sync.example.org', ...variables } });
-  expect(load({ BOX_PASSWORD_HISTORY_DAYS: '30' }).BOX_PASSWORD_HISTORY_DAYS).toBe(30);
-  expect(load({}).BOX_PASSWORD_HISTORY_DAYS).toBeUndefined();
+  expect(load({ BOX_PASSWORD_HISTORY_DAYS: '90' }).BOX_PASSWORD_HISTORY_DAYS).toBe(90);
 });
