@@ -6,8 +6,8 @@ import { createAccountsClient } from '../../app/client/client.ts';
 import { waitForLastEmail } from '../../tools/prove/services/mailbox.ts';
 import type { TestBox } from '../../tools/rigs/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
-import { fileOf, hasSecurity, RELEASES, releasesWith, securityOf, usersOf } from './released.ts';
-import { copyData, type DataCopy, startOn } from './released-data.ts';
+import { fileOf, hasSecurity, movedAccountsOf, RELEASES, releasesWith, securityOf, usersOf } from './released.ts';
+import { copyArchive, copyData, type DataCopy, startOn } from './released-data.ts';
 import { expectSecurity } from './security.ts';
 import {
   type FixtureUser,
@@ -78,6 +78,54 @@ describe.each(RELEASES)('the data of %s', (release) => {
       expect(changing).toMatchObject({ ...account, password });
       const access = await findAccess(client(), changed?.sessionToken ?? '');
       expect(changing).toMatchObject(await findAssignment(box, { ...access, kB: account.kB ?? '' }));
+    },
+    STEP_MS,
+  );
+});
+
+describe.each(releasesWith('addresses'))('the changed addresses of %s', (release) => {
+  const { changed, reclaimed } = movedAccountsOf(release);
+  let data: DataCopy;
+  let box: TestBox;
+  beforeAll(async () => {
+    data = await copyArchive(fileOf(release, 'addresses/data.tar.gz'), [changed.user], 'sqlite');
+    box = await startOn(data);
+  }, STEP_MS);
+  afterAll(async () => {
+    await box?.stop();
+    await data?.remove();
+  }, STEP_MS);
+
+  const client = () => createAccountsClient({ url: box.accountsUrl });
+
+  test(
+    'a moved account has its keys, session, device, refresh token and records, and only its new address',
+    async () => {
+      expect(await readUserState(box, changed.user)).toEqual(changed.user);
+      expect(await client().accountExists(changed.formerEmail)).toBe(false);
+    },
+    STEP_MS,
+  );
+
+  test(
+    "a reclaimed account rejects the attacker's credentials, and its owner recovers the keys and records",
+    async () => {
+      const { user, formerEmail, recoveryKey } = reclaimed;
+      const { email, session = '', refresh = '' } = user;
+      await expect(client().login(user)).rejects.toMatchObject({ errno: 126 });
+      await expect(client().sessionStatus(session)).rejects.toMatchObject({ errno: 110 });
+      const refreshed = requestOauthToken({ grant_type: 'refresh_token', refresh_token: refresh }, box);
+      await expect(refreshed).rejects.toThrow(/the refresh_token grant failed/);
+
+      const { passwordForgotToken } = await client().sendForgotCode(email);
+      const { headers } = await waitForLastEmail(box.mailUrl, formerEmail);
+      const { accountResetToken } = await client().startReset(passwordForgotToken, headers['x-recovery-code'] ?? '');
+      await client().resetAccount({ accountResetToken, email, newPassword: NEW_PASSWORD, recoveryKey });
+      const owner = { email, password: NEW_PASSWORD };
+      const { uid, kB = '' } = await findAccount(client(), owner);
+      const access = await findAccess(client(), (await client().login(owner)).sessionToken);
+      const records = await findRecords(box, { ...access, kB });
+      expect({ uid, kB, records }).toEqual({ uid: user.uid, kB: user.kB, records: user.records });
     },
     STEP_MS,
   );

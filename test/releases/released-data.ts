@@ -11,6 +11,7 @@ import { findPorts } from '../../app/box/network/ports.ts';
 import { startBox, type TestBox } from '../../tools/rigs/box.ts';
 import { eventually } from '../../tools/waiting.ts';
 import { type FixtureStore, fileOf, unpack, usersOf } from './released.ts';
+import type { FixtureUser } from './users.ts';
 
 /** Another test's box may have the same ports, and Cassandra can take minutes to start. */
 const PORT_TIMEOUT_MS = 600_000;
@@ -26,13 +27,22 @@ export interface DataCopy {
 }
 
 /** Unpacks the release's data folder. In SQLite, also refreshes the sessions, so that none has expired. */
-export async function copyData(release: string, store: FixtureStore = 'sqlite'): Promise<DataCopy> {
+export function copyData(release: string, store: FixtureStore = 'sqlite'): Promise<DataCopy> {
+  return copyArchive(fileOf(release, 'data.tar.gz', store), usersOf(release, store), store);
+}
+
+/** Like `copyData`, for any archive of a data folder and its users. */
+export async function copyArchive(
+  archive: string,
+  users: readonly FixtureUser[],
+  store: FixtureStore,
+): Promise<DataCopy> {
   const parent = await mkdtemp(join(tmpdir(), 'picl-idp-released-'));
-  unpack(fileOf(release, 'data.tar.gz', store), parent);
+  unpack(archive, parent);
   const folder = join(parent, 'data');
   if (store === 'sqlite') touchSessions(join(folder, 'accounts.sqlite'));
   const { accountsUrl } = JSON.parse(readFileSync(join(folder, 'operators.json'), 'utf8'));
-  const { sync_node: node = '', records } = usersOf(release, store).find(({ sync_node }) => sync_node) ?? {};
+  const { sync_node: node = '', records } = users.find(({ sync_node }) => sync_node) ?? {};
   return {
     folder,
     port: Number(new URL(accountsUrl).port),

@@ -57,6 +57,18 @@ export const hasSecurity = (release: string): boolean => existsSync(fileOf(relea
 export const securityOf = (release: string, store?: FixtureStore): FixtureSecurity =>
   readJson(release, 'expected-security.json', store);
 
+/** An account whose address was changed. `user` is its state right after the change. */
+interface MovedAccount {
+  readonly user: FixtureUser;
+  readonly formerEmail: string;
+  /** Was created before the change. */
+  readonly recoveryKey: string;
+}
+
+/** The accounts in `addresses/`. The operator then reclaimed the second one for its former address. */
+export const movedAccountsOf = (release: string): Readonly<Record<'changed' | 'reclaimed', MovedAccount>> =>
+  readJson(release, 'addresses/expected.json');
+
 /** The release's SQLite and Cassandra migrations. */
 export const schemaOf = (
   release: string,
