@@ -101,7 +101,6 @@ export async function prepareStart(config: BoxConfig, startedBy: string): Promis
   const hosts = {
     webhead: listenHost,
     tokenserver: listenHost,
-    mailHttp: listenHost,
     metrics: listenHost,
     syncstorage: storageListenHost(config),
   };
@@ -190,7 +189,7 @@ export function tokenServerPort(config: BoxConfig): RequestedPort {
   // Prefer the same port on every start, because browsers remember the URL.
   const preferredPort = Math.max(config.BOX_PORT, config.BOX_MAIL_PORT) + 1;
   // In production with BOX_URL, the port serves only older proxy rules, which would not find the next one either.
-  if (config.BOX_PRODUCTION && config.BOX_URL !== undefined) return { preferred: preferredPort };
+  if (config.mode === 'production' && config.BOX_URL !== undefined) return { preferred: preferredPort };
   // Unlike the storage port, this one is not required even if a plain HTTP URL names it. Earlier releases moved on to
   // the next port, so a working setup may have its proxy on this one.
   return { from: preferredPort };

@@ -10,9 +10,9 @@ import { logsFolder } from '../platform/log/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log/log-segments.ts';
 import type { Admin } from './admin/start.ts';
 import type { BackupNotice } from './backup/schedule/status.ts';
-import { signUpPolicyOf } from './external-accounts/external-accounts.ts';
 import { tokenServerPreference } from './external-accounts/firefox-preferences.ts';
 import type { BoxConfig } from './options/config.ts';
+import { needsInvitation, signUpPolicyOf } from './options/mode.ts';
 import { operatorCommand } from './options/operator-command.ts';
 import type { BoxPlan } from './plan/roles.ts';
 
@@ -38,7 +38,7 @@ export function printReady(plan: BoxPlan, result: StartResult): void {
 
 /** The last line signals that all services are ready. */
 function linesToParse(plan: BoxPlan, result: StartResult): readonly string[] {
-  const { authorityFile, admin, backupNotices = [], startupMs } = result;
+  const { config, authorityFile, admin, backupNotices = [], startupMs } = result;
   const { publicUrl, mailUrl, tokenEndpoint, builtInStorage, externalAccounts } = plan;
   const lines: string[] = [];
   // Without a token server, Firefox has nothing to sync with.
@@ -51,6 +51,7 @@ function linesToParse(plan: BoxPlan, result: StartResult): readonly string[] {
   if (builtInStorage !== undefined) lines.push(`storage ${builtInStorage.node}`);
   if (authorityFile !== undefined) lines.push(`trust ${authorityFile} ${IMPORT_HINT}`);
   if (admin !== undefined) lines.push(`admin ${describeAdmin(admin)}`);
+  if (needsInvitation(config)) lines.push(`sign-up is closed; to admit a user, run: ${nextCommand(plan, result)}`);
   for (const { message } of backupNotices) lines.push(`backups ${message}`);
   const urls = mailUrl === undefined ? publicUrl : `${publicUrl} ${mailUrl}`;
   return [...lines, `ready ${urls} in ${startupMs} ms`];
@@ -87,7 +88,6 @@ function nextCommand({ publicUrl, externalAccounts }: BoxPlan, { config, started
   const command = (...parameters: readonly string[]) => operatorCommand({ dataFolder, startedBy }, parameters);
   if (externalAccounts !== undefined)
     return signUpPolicyOf(config) === 'open' ? undefined : command('users', 'allow', 'UID');
-  const needsInvitation = config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined;
-  if (needsInvitation || config.BOX_MAIL === false) return command('accounts', 'invite', 'you@example.org');
+  if (needsInvitation(config) || config.BOX_MAIL === false) return command('accounts', 'invite', 'you@example.org');
   return isLoopbackUrl(publicUrl) ? command('firefox') : undefined;
 }

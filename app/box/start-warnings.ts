@@ -20,7 +20,6 @@ import {
 } from './options/options.ts';
 import { describePastedTokenUrls } from './options/pasted-token-urls.ts';
 import { DEFAULT_STORAGE_NODE, hasPublicStorageUrl } from './plan/built-in-storage.ts';
-import { hasMailSink } from './plan/mail-settings.ts';
 import type { BoxPlan } from './plan/roles.ts';
 
 /** The default port of each service that listens elsewhere, because another program uses that port. */
@@ -63,10 +62,6 @@ function collectWarnings(config: BoxConfig, state: StartupState): readonly strin
   if (config.BOX_HAWK_SKEW_SECONDS !== undefined)
     warnings.push(
       'BOX_HAWK_SKEW_SECONDS: locks out current Firefox on desktops and phones, which does not sign requests; remove it unless all your clients use Hawk',
-    );
-  if (hasMailSink(config) && !isLoopback(listenHostOf(config)))
-    warnings.push(
-      "BOX_LISTEN_HOST: anyone who can reach this host can read all email in the mail sink and reset any user's password",
     );
   if (config.BOX_SMTP_TLS_OPTIONAL === true && config.BOX_SMTP !== undefined && !isLoopback(config.BOX_SMTP.host))
     warnings.push(

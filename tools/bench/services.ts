@@ -67,7 +67,9 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
   const { roles = ACCOUNT_ROLES, folder = bench.folder, parameters = [], changes, ring, core, preload } = options;
   // A smoke test starts one HTTP process instead of one per core, to save startup time.
   const processArgs = bench.isBrief ? ['--processes', '1'] : ['--separate-processes'];
-  const config = loadBoxConfig({ parameters: ['--data', folder, ...processArgs, ...parameters], environment: {} });
+  const given = loadBoxConfig({ parameters: ['--data', folder, ...processArgs, ...parameters], environment: {} });
+  // The services listen on loopback, and need the development features whatever their public URLs are.
+  const config = { ...given, mode: 'development' } as const;
   const dataFolder = await openDataFolder(folder);
   bench.addCleanup(dataFolder.unlock);
   const ports = await findPorts({

@@ -1,9 +1,5 @@
-/**
- * The sign-up policy of a box (the single-host deployment) that runs with `--accounts` and serves only Sync, and the
- * record that binds the data folder to its accounts service.
- */
+/** The record that binds the data folder of a box (the single-host deployment) to its accounts service. */
 
-import type { SignUpPolicy } from '../../domain/assignments/admission.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { writeSecretFile } from '../../platform/settings/secret-file.ts';
 import { readJsonSecret, secretFilePath } from '../../platform/settings/secrets.ts';
@@ -14,12 +10,7 @@ import { accountsServiceOf, MOZILLA_USERS_HOST } from '../options/accounts-servi
 /** The box's settings that this file needs. */
 interface AccountsConfig {
   readonly BOX_ACCOUNTS?: string | undefined;
-  readonly BOX_SIGN_UP?: SignUpPolicy | undefined;
-}
-
-/** With external accounts, sign-up is closed unless the operator opens it. */
-export function signUpPolicyOf({ BOX_SIGN_UP: signUp }: AccountsConfig): SignUpPolicy {
-  return signUp ?? 'closed';
+  readonly BOX_DATA_FOLDER: string;
 }
 
 /**
@@ -29,7 +20,7 @@ export function signUpPolicyOf({ BOX_SIGN_UP: signUp }: AccountsConfig): SignUpP
  * @throws DataFolderInvalid
  */
 export async function bindFolderToAccounts(
-  { BOX_DATA_FOLDER: folder, BOX_ACCOUNTS: accounts }: AccountsConfig & { readonly BOX_DATA_FOLDER: string },
+  { BOX_DATA_FOLDER: folder, BOX_ACCOUNTS: accounts }: AccountsConfig,
   { secrets }: DataFolder,
   readContents: () => FolderContents,
 ): Promise<void> {

@@ -9,9 +9,9 @@ export function listenHostOf({ BOX_LISTEN_HOST: host = LOOPBACK }: BoxConfig): s
   return host;
 }
 
-/** Defaults to one TLS-terminating proxy in production and none in development. */
-export function trustedProxyCount({ BOX_PROXIES: proxies, BOX_PRODUCTION: production }: BoxConfig): number {
-  return proxies ?? (production ? 1 : 0);
+/** Defaults to one TLS-terminating proxy in production and otherwise to none. */
+export function trustedProxyCount({ BOX_PROXIES: proxies, mode }: BoxConfig): number {
+  return proxies ?? (mode === 'production' ? 1 : 0);
 }
 
 /**

@@ -7,14 +7,18 @@
 
 import { relative } from 'node:path';
 import * as z from 'zod';
-import { nonEmptySignUpSettings } from '../../domain/accounts/sign-up-policy.ts';
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
-import { isLoopback, isLoopbackUrl, localUrlHost } from '../../platform/http/addresses.ts';
+import { isLoopbackUrl, localUrlHost } from '../../platform/http/addresses.ts';
 import { decodeRoutePath } from '../../platform/http/path-prefix.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
+import { type BoxMode, decideMode } from './mode.ts';
 import { BOX_OPTIONS } from './option-table.ts';
 
 type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };
+
+/** The settings as the operator has given them. */
+export type GivenConfig = Readonly<z.infer<z.ZodObject<Settings, z.core.$strict>>>;
+export type BoxConfig = GivenConfig & { readonly mode: BoxMode };
 
 /** The CDK app uses the same schema, so a template cannot omit a setting or set an unknown one. */
 export const BOX_SETTINGS = z
@@ -22,23 +26,26 @@ export const BOX_SETTINGS = z
     Object.fromEntries(Object.entries(BOX_OPTIONS).map(([name, { setting }]) => [name, setting])) as Settings,
   )
   .check((payload) => {
-    const value = withDefaultUrls(payload.value);
+    const value = completeConfig(payload.value);
     checkCombinations(value, createUrlAwareReporter(payload, value));
   });
 
 /**
  * Like {@link createIssueReporter}, except for settings that were derived from BOX_URL. Their errors are reported under
- * BOX_URL, without duplicates.
+ * BOX_URL, without duplicates. If the URL has selected production, an error about production says so.
  */
-function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: BoxConfig): ReportIssue {
+function createUrlAwareReporter(payload: z.core.ParsePayload<GivenConfig>, value: BoxConfig): ReportIssue {
   const report = createIssueReporter(payload);
   const reported = new Set<string>();
+  const isProductionImplied = value.mode === 'production' && !value.BOX_PRODUCTION;
   return (name, message) => {
-    const key = name as keyof BoxConfig;
+    const key = name as keyof GivenConfig;
     const isDerived = payload.value[key] === undefined && value[key] !== undefined;
     if (isDerived && reported.has(message)) return;
     reported.add(message);
-    report(isDerived ? 'BOX_URL' : name, message);
+    const hint =
+      isProductionImplied && message.includes('production') ? ' (a public https URL implies production)' : '';
+    report(isDerived ? 'BOX_URL' : name, message + hint);
   };
 }
 
@@ -60,9 +67,9 @@ function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   else if (value.BOX_SIGN_UP === 'open' && value.BOX_SIGN_UP_ALLOW !== undefined)
     report('BOX_SIGN_UP', 'closed when BOX_SIGN_UP_ALLOW is set');
   checkPathPrefixes(value, report);
-  if (value.BOX_PRODUCTION) checkProduction(value, report);
-  else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
-    report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');
+  if (value.mode === 'production') checkProduction(value, report);
+  else if (value.mode === 'evaluation' && value.BOX_LOADTEST === true)
+    report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST and all URLs are on loopback');
 }
 
 function checkPathPrefixes(value: BoxConfig, report: ReportIssue): void {
@@ -95,7 +102,7 @@ function checkExternalAccounts(value: BoxConfig, report: ReportIssue): void {
       'BOX_SIGN_UP_ALLOW',
       'unset with BOX_ACCOUNTS, whose tokens have no email address; run `picl-idp users allow UID` instead',
     );
-  if (value.BOX_PRODUCTION && value.BOX_PUBLIC_URL !== undefined && value.BOX_TOKEN_URL === undefined)
+  if (value.mode === 'production' && value.BOX_PUBLIC_URL !== undefined && value.BOX_TOKEN_URL === undefined)
     report('BOX_TOKEN_URL', 'is missing; BOX_ACCOUNTS needs it or BOX_URL in production');
 }
 
@@ -188,7 +195,7 @@ function checkProduction(value: BoxConfig, report: ReportIssue): void {
 /** A custom public URL implies a reverse proxy that terminates TLS, so it conflicts with BOX_HTTPS. */
 function checkHttps(value: BoxConfig, report: ReportIssue): void {
   if (value.BOX_HTTPS !== true) return;
-  if (value.BOX_PRODUCTION) {
+  if (value.mode === 'production') {
     report(
       'BOX_HTTPS',
       'only outside production and the container. Remove it, let a reverse proxy serve HTTPS, and set BOX_URL to the URL of that proxy. For a server without a public name, see docs/self-hosting/home-network.md',
@@ -226,7 +233,7 @@ function checkCassandra(value: BoxConfig, report: ReportIssue): void {
     if (jars !== undefined) report('BOX_CASSANDRA_JARS', 'only with the cassandra store');
     return;
   }
-  if (value.BOX_PRODUCTION)
+  if (value.mode === 'production')
     report('BOX_STORE', 'sqlite or mysql in production: single-node Cassandra is for evaluation only');
   if (jars === undefined)
     report('BOX_CASSANDRA_JARS', 'is missing; the cassandra store needs it, and npm start sets it');
@@ -247,7 +254,7 @@ function checkMysql(value: BoxConfig, report: ReportIssue): void {
     if (mysqld !== undefined) report('BOX_MYSQLD', 'only with the mysql store, and without BOX_MYSQL_FILE');
     return;
   }
-  if (value.BOX_PRODUCTION)
+  if (value.mode === 'production')
     report('BOX_MYSQL_FILE', 'is missing; production needs it, because the local MySQL server is for evaluation only');
   else if (mysqld === undefined)
     report('BOX_MYSQLD', 'is missing; the mysql store needs it or BOX_MYSQL_FILE, and npm start sets it');
@@ -262,10 +269,13 @@ export function hasSeparateProcesses(config: BoxConfig): boolean {
   return config.BOX_SEPARATE_PROCESSES ?? hasProcessCount;
 }
 
-export type BoxConfig = Readonly<z.infer<typeof BOX_SETTINGS>>;
+function completeConfig(given: GivenConfig): BoxConfig {
+  const config = withDefaultUrls(given);
+  return { ...config, mode: decideMode(config) };
+}
 
 /** Defaults BOX_PUBLIC_URL and BOX_TOKEN_URL to BOX_URL. */
-function withDefaultUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Config): Config {
+function withDefaultUrls(config: GivenConfig): GivenConfig {
   const { BOX_URL: url } = config;
   if (url === undefined) return config;
   return { ...config, BOX_PUBLIC_URL: config.BOX_PUBLIC_URL ?? url, BOX_TOKEN_URL: config.BOX_TOKEN_URL ?? url };
@@ -277,11 +287,7 @@ function withDefaultUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Co
  */
 export function readBoxConfig(environment: Environment): BoxConfig {
   const guesses = Object.entries(BOX_OPTIONS).map(([name, { flags }]) => [guessedVariable(flags), name]);
-  const options = {
-    suggestions: Object.fromEntries(guesses),
-    validateEmpty: nonEmptySignUpSettings('BOX_', environment),
-  };
-  return withDefaultUrls(readConfig('BOX_', BOX_SETTINGS, environment, options));
+  return completeConfig(readConfig('BOX_', BOX_SETTINGS, environment, { suggestions: Object.fromEntries(guesses) }));
 }
 
 /** Returns the variable that an operator would derive from an option: BOX_ALLOW for `--allow <list>`. */

@@ -67,9 +67,14 @@ export const BOX_OPTIONS = {
       defaultValue: '9000',
     },
   ),
-  BOX_MAIL_PORT: option('--mail-port <number>', "port of the mail sink's inbox; 0 picks a free one", port, {
-    defaultValue: '9001',
-  }),
+  BOX_MAIL_PORT: option(
+    '--mail-port <number>',
+    "port of the mail sink's inbox, on 127.0.0.1; 0 picks a free one",
+    port,
+    {
+      defaultValue: '9001',
+    },
+  ),
   BOX_TOKEN_PORT: option(
     '--token-port <number>',
     "the token server's own port (default: the higher of the main and mail ports plus 1, normally 9002)",
@@ -77,7 +82,7 @@ export const BOX_OPTIONS = {
   ),
   BOX_LISTEN_HOST: option(
     '--listen <address>',
-    "address to listen on; 0.0.0.0 or :: for all. The mail sink's inbox listens there too (default: 127.0.0.1)",
+    'address to listen on; 0.0.0.0 or :: for all. Any but loopback disables development features (default: 127.0.0.1)',
     hostname.refine((host) => !host.includes('%'), { error: 'an address without a zone id (%interface)' }).optional(),
   ),
   BOX_PROXIES: option(
@@ -212,7 +217,7 @@ export const BOX_OPTIONS = {
   ),
   BOX_PRODUCTION: option(
     '--production',
-    'disable development features; requires an https --public-url, and --smtp, --ses or --no-mail',
+    'run behind an HTTPS proxy; requires an https URL, and --smtp, --ses or --no-mail. A public https URL implies it',
     flag,
     { defaultValue: false },
   ),
@@ -258,7 +263,7 @@ export const BOX_OPTIONS = {
   }),
   BOX_SIGN_UP: option(
     '--sign-up <policy>',
-    'open, or closed to all but invited and allowed users (default: open, or closed with --allow or --accounts)',
+    'open, or closed to all but invited and allowed users (default: closed; open in a trial on loopback without --allow or --accounts)',
     oneOf('open', 'closed').optional(),
   ),
   BOX_SIGN_UP_ALLOW: option(

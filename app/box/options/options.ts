@@ -35,9 +35,6 @@ BOX_PORT, BOX_MAIL_PORT, BOX_DATA_FOLDER and BOX_PRODUCTION are required.
 With options, only ${CAPACITY_VARIABLE} is read, as that option's default.
 ${OPTIONS.map(({ setting, option }) => `  ${option.long?.padEnd(25)}${setting}${option.required ? '' : `=${!option.negate}`}`).join('\n')}`;
 
-/** Variables that ask for closed sign-up. npm sets the last kind for an option that stands before `--`. */
-const SIGN_UP_VARIABLE = /^(BOX|DBWRITER|npm_config)_(SIGN_?UP|SIGN_?UP_ALLOW|ALLOW)$/i;
-
 function rejectContradiction(argument: string, previous = argument): string {
   if (argument !== previous) throw new InvalidArgumentError(`It contradicts the earlier value ${previous}.`);
   return argument;
@@ -70,7 +67,6 @@ export interface StartRequest {
  */
 export function loadBoxConfig(request: StartRequest, command = 'npm start --'): BoxConfig {
   const config = readRequest(request, command);
-  if (config.BOX_SIGN_UP === undefined && config.BOX_SIGN_UP_ALLOW === undefined) assertNoIgnoredPolicy(request);
   assertNoPastedTokenUrl(request, config);
   return config;
 }
@@ -81,17 +77,6 @@ function assertNoPastedTokenUrl(request: StartRequest, config: BoxConfig): void 
   if (errors.length === 0 || existsSync(join(config.BOX_DATA_FOLDER, 'secrets'))) return;
   if (usesEnvironmentVariables(request)) throw new ConfigError(errors);
   throw new OptionsRefused(errors.map(withOptionNames).join('\n'));
-}
-
-/** Keeps sign-up from being open by default when a variable that the box does not read asks to close it. */
-function assertNoIgnoredPolicy(request: StartRequest): void {
-  const fix = usesEnvironmentVariables(request)
-    ? 'set BOX_SIGN_UP or BOX_SIGN_UP_ALLOW'
-    : 'pass --sign-up or --allow (with npm start, after --)';
-  const errors = Object.entries(request.environment)
-    .filter(([name, value]) => SIGN_UP_VARIABLE.test(name) && value && value !== 'open')
-    .map(([name]) => `${name}: would be ignored, and anyone could sign up; ${fix}`);
-  if (errors.length > 0) throw new ConfigError(errors);
 }
 
 /** Lists the options that npm has taken for its own, because they stood before `--`. */
@@ -156,7 +141,7 @@ function readOptions(request: StartRequest, name: string): Environment {
     .helpOption(true)
     .option(
       CONTAINER_OPTION,
-      'read the variables below, of which only BOX_URL is then required; defaults to production on 0.0.0.0, with closed sign-up and no email',
+      'read the variables below, of which only BOX_URL is then required; defaults to production on 0.0.0.0, with no email',
     )
     .addHelpText('after', VARIABLES_HELP)
     .configureOutput({ outputError: (text, write) => write(redactArguments(text, parameters)) })

@@ -27,9 +27,9 @@ const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
  * operator-added storage nodes keeps using those, unless BOX_STORAGE_URL is set.
  */
 export function storagePort(config: BoxConfig, history: StorageHistory): RequestedPort | undefined {
-  if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isStorageEnabled(config, history)))
-    return undefined;
-  return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? defaultPort(config) : developmentPort(config, history));
+  const isProduction = config.mode === 'production';
+  if (config.BOX_STORAGE_NODE !== undefined || (isProduction && !isStorageEnabled(config, history))) return undefined;
+  return config.BOX_STORAGE_PORT ?? (isProduction ? defaultPort(config) : developmentPort(config, history));
 }
 
 function isStorageEnabled(
@@ -100,15 +100,16 @@ export function withFallbackStorageNode(
  * @param port the port of the built-in storage service, or `NO_PORT` if it is disabled
  */
 export function resolveStorageNode(config: BoxConfig, port: number): string | undefined {
-  const { BOX_PRODUCTION: production, BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokenUrl } = config;
+  const { BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokenUrl } = config;
+  const isProduction = config.mode === 'production';
   if (node !== undefined) return node;
-  if (port === NO_PORT) return production ? undefined : DEFAULT_STORAGE_NODE;
-  return url ?? (production ? tokenUrl : (config.BOX_URL ?? loopbackUrl(port)));
+  if (port === NO_PORT) return isProduction ? undefined : DEFAULT_STORAGE_NODE;
+  return url ?? (isProduction ? tokenUrl : (config.BOX_URL ?? loopbackUrl(port)));
 }
 
 /** Whether the storage service's URL comes from the operator, instead of being its loopback address. */
 export function hasPublicStorageUrl(config: BoxConfig): boolean {
-  return config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
+  return config.mode === 'production' || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
 }
 
 /** Returns the listen address of the storage service, which must be reachable through its public URL. */
@@ -120,16 +121,13 @@ export function storageListenHost({ BOX_LISTEN_HOST: host = LOOPBACK, ...config 
  * Returns the per-user quota in MiB, or undefined for no limit. The production default keeps open sign-up from filling
  * the disk.
  */
-export function storageQuotaOf({
-  BOX_STORAGE_QUOTA_MIB: quota,
-  BOX_PRODUCTION: production,
-}: BoxConfig): number | undefined {
-  return quota ?? (production ? PRODUCTION_QUOTA_MIB : undefined);
+export function storageQuotaOf({ BOX_STORAGE_QUOTA_MIB: quota, mode }: BoxConfig): number | undefined {
+  return quota ?? (mode === 'production' ? PRODUCTION_QUOTA_MIB : undefined);
 }
 
 /** Returns the number of users with which a new node is registered, or undefined for the dbwriter's default. */
 export function storageCapacityOf(config: BoxConfig): number | undefined {
-  return config.BOX_STORAGE_CAPACITY ?? (config.BOX_PRODUCTION ? DEFAULT_STORAGE_CAPACITY : undefined);
+  return config.BOX_STORAGE_CAPACITY ?? (config.mode === 'production' ? DEFAULT_STORAGE_CAPACITY : undefined);
 }
 
 /**

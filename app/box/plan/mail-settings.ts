@@ -17,10 +17,10 @@ function sendsMail(config: BoxConfig): boolean {
   return config.BOX_MAIL !== false && config.BOX_ACCOUNTS === undefined;
 }
 
-export function mailSinkSettings(ports: BoxPorts, listenHost: string) {
+/** The inbox shows every password reset link, so it listens only on loopback. */
+export function mailSinkSettings(ports: BoxPorts) {
   return {
     MAIL_SINK_LISTEN_HOST: LOOPBACK,
-    ...(listenHost === LOOPBACK ? {} : { MAIL_SINK_HTTP_LISTEN_HOST: listenHost }),
     MAIL_SINK_HTTP_PORT: ports.mailHttp,
     MAIL_SINK_SMTP_PORT: ports.mailSmtp,
   };
@@ -43,7 +43,8 @@ export function mailTransportSettings(
   }
   const isTlsOptional = config.BOX_SMTP_TLS_OPTIONAL === true;
   // TLS is not required on loopback, where traffic cannot be intercepted.
-  const needsProtection = (config.BOX_PRODUCTION || loginFile !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK);
+  const needsProtection =
+    (config.mode !== 'development' || loginFile !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK);
   return {
     DBWRITER_MAIL_TRANSPORT: 'smtp',
     DBWRITER_SMTP_HOST: smtp?.host ?? LOOPBACK,

@@ -9,7 +9,6 @@ import { PUBLIC_CONNECTIONS_MAX } from '../../platform/http/public-port.ts';
 import { MYSQL_DEFAULTS } from '../../storage/settings.ts';
 import type { CassandraConnection } from '../cassandra/cluster.ts';
 import type { DataFolder } from '../data-folder/data-folder.ts';
-import { signUpPolicyOf } from '../external-accounts/external-accounts.ts';
 import { ACCOUNTS_KEYS_FILE, ALLOWED_USERS_FILE } from '../external-accounts/external-accounts-files.ts';
 import type { BoxCertificate } from '../network/certificate.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from '../network/listening.ts';
@@ -17,6 +16,7 @@ import type { BoxPorts } from '../network/ports.ts';
 import type { LocalStorage } from '../node-secrets/local-storage.ts';
 import { accountsServiceOf } from '../options/accounts-service.ts';
 import type { BoxConfig } from '../options/config.ts';
+import { needsInvitation, signUpPolicyOf } from '../options/mode.ts';
 import { optional } from '../options/optional.ts';
 import {
   passwordHistoryDaysOf,
@@ -120,7 +120,7 @@ export function dbwriterSettings(context: RoleContext) {
     ...(highestUid > 0 ? { DBWRITER_MIN_UID: highestUid + 1 } : {}),
     ...optional('DBWRITER_STORAGE_NODE_CAPACITY', builtInStorage && storageCapacityOf(config)),
     ...optional('DBWRITER_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
-    ...optional('DBWRITER_SIGN_UP', config.BOX_SIGN_UP),
+    DBWRITER_SIGN_UP: signUpPolicyOf(config),
     ...optional('DBWRITER_SIGN_UP_ALLOW', config.BOX_SIGN_UP_ALLOW?.join(',')),
     DBWRITER_MAIL_SENDER: config.BOX_MAIL_SENDER,
     DBWRITER_MAIL_CONTENT_URL: `${publicUrl}/pages`,
@@ -131,11 +131,8 @@ export function dbwriterSettings(context: RoleContext) {
     DBWRITER_DEAD_ROWS_KEPT_MS: 2 * DAY_MS,
     DBWRITER_EVENTS_KEPT_MS: 7 * DAY_MS,
     DBWRITER_DRAIN_MS: DRAIN_MS,
-    ...inDevelopment(config, {
-      DBWRITER_ENVIRONMENT: 'development',
-      DBWRITER_LIMITS: false,
-      DBWRITER_LOCKOUT: false,
-    }),
+    DBWRITER_ENVIRONMENT: config.mode,
+    ...inDevelopment(config, { DBWRITER_LIMITS: false, DBWRITER_LOCKOUT: false }),
   };
 }
 
@@ -174,7 +171,7 @@ function callTimeoutMs({ cassandra, mysql }: RoleContext): number {
 
 export function webheadSettings(context: RoleContext) {
   const { config, ports, data, release, publicUrl, tokenServerUrl, builtInStorage, certificate } = context;
-  const { BOX_PRODUCTION: production, BOX_OAUTH_CLIENTS: clients } = config;
+  const { mode, BOX_OAUTH_CLIENTS: clients } = config;
   const processes = webheadProcesses(config);
   return {
     WEBHEAD_LISTEN_HOST: listenHostOf(config),
@@ -187,7 +184,7 @@ export function webheadSettings(context: RoleContext) {
     ...optional('WEBHEAD_OAUTH_CLIENTS', clients && JSON.stringify(clients)),
     ...optional('WEBHEAD_HAWK_SKEW_SECONDS', config.BOX_HAWK_SKEW_SECONDS),
     ...optional('WEBHEAD_MAIL', config.BOX_MAIL),
-    ...(config.BOX_SIGN_UP === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined && { WEBHEAD_SIGN_UP_FORM: false }),
+    ...(needsInvitation(config) && { WEBHEAD_SIGN_UP_FORM: false }),
     WEBHEAD_PAIRING: processes === 1,
     ...optional('WEBHEAD_PASSWORD_HISTORY_DAYS', (builtInStorage && passwordHistoryDaysOf(config)) || undefined),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),
@@ -202,8 +199,9 @@ export function webheadSettings(context: RoleContext) {
     ...optional('WEBHEAD_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
     WEBHEAD_CLIENT_ADDRESS_DEPTH: trustedProxyCount(config),
     // The pages redirect only within this domain. In development, the end-to-end tests redirect to firefox.com.
-    WEBHEAD_REDIRECT_DOMAIN: production ? new URL(publicUrl).hostname : 'firefox.com',
-    ...inDevelopment(config, { WEBHEAD_ENVIRONMENT: 'development', WEBHEAD_LIMITS: false }),
+    WEBHEAD_REDIRECT_DOMAIN: mode === 'development' ? 'firefox.com' : new URL(publicUrl).hostname,
+    WEBHEAD_ENVIRONMENT: mode,
+    ...inDevelopment(config, { WEBHEAD_LIMITS: false }),
   };
 }
 
@@ -222,7 +220,7 @@ export function tokenserverSettings(context: RoleContext, tokenServerUrl: string
     ...authenticationSettings(context),
     TOKENSERVER_CONNECTIONS_MAX: PUBLIC_CONNECTIONS_MAX,
     TOKENSERVER_DRAIN_MS: DRAIN_MS,
-    ...inDevelopment(config, { TOKENSERVER_ENVIRONMENT: 'development' }),
+    TOKENSERVER_ENVIRONMENT: config.mode,
     // Trusts the published key with which load generators certify their users.
     ...(config.BOX_LOADTEST === true ? { TOKENSERVER_LOADTEST_KEY: 'well-known' } : {}),
   };
@@ -266,7 +264,7 @@ export function syncstorageSettings({ config, ports, data, certificate }: RoleCo
   };
 }
 
-/** Returns the given overrides in development and none in production. */
-function inDevelopment<Settings extends object>({ BOX_PRODUCTION: production }: BoxConfig, settings: Settings) {
-  return production ? {} : settings;
+/** Returns the given overrides in development, and otherwise none. */
+function inDevelopment<Settings extends object>({ mode }: BoxConfig, settings: Settings) {
+  return mode === 'development' ? settings : {};
 }

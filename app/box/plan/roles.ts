@@ -96,7 +96,7 @@ export function planBox(config: BoxConfig, options: PlanOptions): BoxPlan {
   const mailUrl = hasMailSink(config) ? localUrls['mail-sink'] : undefined;
 
   // In production, the token server runs only if the operator has given it a public URL.
-  const tokenServerUrl = config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : localUrls.tokenserver);
+  const tokenServerUrl = config.BOX_TOKEN_URL ?? (config.mode === 'production' ? undefined : localUrls.tokenserver);
   const tokenEndpoint = tokenServerUrl && `${tokenServerUrl}/1.0/sync/1.5`;
   const { BOX_ACCOUNTS: accounts } = config;
   const externalAccounts =
@@ -133,7 +133,7 @@ function localUrlsOf(config: BoxConfig, options: PlanOptions, storageNode: strin
   // The storage service uses the certificate only if its public URL is https.
   const storageScheme = storageNode?.startsWith('https:') === true ? scheme : 'http';
   return {
-    'mail-sink': `http://${host}:${ports.mailHttp}`,
+    'mail-sink': `http://${LOOPBACK}:${ports.mailHttp}`,
     keysigner: `http://${LOOPBACK}:${ports.keysigner}`,
     dbwriter: `http://${LOOPBACK}:${ports.dbwriter}`,
     webhead: `${scheme}://${host}:${ports.webhead}`,
@@ -158,7 +158,7 @@ function listRoles(
       heartbeatUrl: `${localUrls[name]}/${healthPath}`,
     });
   };
-  if (hasMailSink(config)) add('mail-sink', mailSinkSettings(ports, listenHostOf(config)));
+  if (hasMailSink(config)) add('mail-sink', mailSinkSettings(ports));
   if (hasLocalAccounts) add('keysigner', keysignerSettings(context));
   if (builtInStorage !== undefined) add('syncstorage', syncstorageSettings(context, builtInStorage));
   add('dbwriter', dbwriterSettings(context));

@@ -7,10 +7,7 @@ import { hostname, port } from '../../platform/settings/setting-types.ts';
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const MAIL_SINK_SETTINGS = z.strictObject({
-  MAIL_SINK_LISTEN_HOST: hostname.describe('listen address for SMTP and, by default, for the web inbox'),
-  MAIL_SINK_HTTP_LISTEN_HOST: hostname
-    .optional()
-    .describe('listen address of the web inbox, if users need a different one from the SMTP listener'),
+  MAIL_SINK_LISTEN_HOST: hostname.describe('listen address for SMTP and the web inbox'),
   MAIL_SINK_HTTP_PORT: port.describe('TCP port of the web inbox and its API'),
   MAIL_SINK_SMTP_PORT: port.describe('TCP port for SMTP'),
   MAIL_SINK_LOG_LEVEL: logLevel,

@@ -20,8 +20,7 @@ export async function startMailSink({ log, environment }: ServiceContext): Promi
   });
   smtp.listen(config.MAIL_SINK_SMTP_PORT, config.MAIL_SINK_LISTEN_HOST);
   await once(smtp.server, 'listening');
-  const { MAIL_SINK_HTTP_LISTEN_HOST: httpHost = config.MAIL_SINK_LISTEN_HOST } = config;
-  await http.listen({ host: httpHost, port: config.MAIL_SINK_HTTP_PORT });
+  await http.listen({ host: config.MAIL_SINK_LISTEN_HOST, port: config.MAIL_SINK_HTTP_PORT });
   const address = smtp.server.address();
   const smtpPort = typeof address === 'object' && address !== null ? address.port : 0;
   log.info({ httpPort: listeningPort(http), smtpPort }, 'listening');

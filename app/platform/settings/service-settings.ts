@@ -6,10 +6,10 @@ import { absolutePath, hostname, integerFrom, oneOf, port } from './setting-type
 
 export const logLevel = oneOf('debug', 'info', 'warn', 'error').default('info').describe('lowest level that is logged');
 
-/** Whether a public service runs in production or development mode. */
-export const developmentOrProduction = oneOf('development', 'production')
+/** The mode in which a service runs. */
+export const serviceMode = oneOf('development', 'evaluation', 'production')
   .default('production')
-  .describe('development enables test-only features, so it must be set explicitly');
+  .describe('development enables test-only features, so it must be set explicitly; evaluation only allows http URLs');
 
 /** Listener, logging and shutdown settings common to all services. */
 const COMMON_SERVICE_SETTINGS = {

@@ -5,7 +5,7 @@ import { allowlist, nonEmptySignUpSettings } from '../../domain/accounts/sign-up
 import { DAY_MS } from '../../platform/durations.ts';
 import { isLoopback } from '../../platform/http/addresses.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
-import { checkTlsFiles, developmentOrProduction, serviceSettings } from '../../platform/settings/service-settings.ts';
+import { checkTlsFiles, serviceMode, serviceSettings } from '../../platform/settings/service-settings.ts';
 import {
   absolutePath,
   addressRanges,
@@ -38,7 +38,7 @@ const storageUrls = z
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const DBWRITER_SETTINGS = z
   .strictObject({
-    DBWRITER_ENVIRONMENT: developmentOrProduction,
+    DBWRITER_ENVIRONMENT: serviceMode,
     ...serviceSettings('DBWRITER'),
     DBWRITER_URL: httpUrl.describe(
       'URL that callers use for the dbwriters; request signatures cover its host and port',
@@ -160,7 +160,7 @@ export const DBWRITER_SETTINGS = z
     if (value.DBWRITER_STORAGE_URLS === undefined) checkStorage(value, reportIssue);
     else checkStorageList(value, reportIssue);
     checkTlsFiles('DBWRITER', value, reportIssue);
-    if (value.DBWRITER_ENVIRONMENT === 'production') checkProduction(value, reportIssue);
+    if (value.DBWRITER_ENVIRONMENT !== 'development') checkPublic(value, reportIssue);
   });
 
 export type DbwriterConfig = Readonly<z.infer<typeof DBWRITER_SETTINGS>>;
@@ -201,9 +201,10 @@ function checkStorageList(value: DbwriterConfig, reportIssue: ReportIssue): void
   if (!value.DBWRITER_STORAGE_CLUSTERED) reportIssue('DBWRITER_STORAGE_CLUSTERED', 'true with DBWRITER_STORAGE_URLS');
 }
 
-function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void {
-  if (!value.DBWRITER_PUBLIC_URL.startsWith('https:')) reportIssue('DBWRITER_PUBLIC_URL', 'an https URL in production');
-  if (!value.DBWRITER_LIMITS) reportIssue('DBWRITER_LIMITS', 'true in production');
+function checkPublic(value: DbwriterConfig, reportIssue: ReportIssue): void {
+  if (value.DBWRITER_ENVIRONMENT === 'production' && !value.DBWRITER_PUBLIC_URL.startsWith('https:'))
+    reportIssue('DBWRITER_PUBLIC_URL', 'an https URL in production');
+  if (!value.DBWRITER_LIMITS) reportIssue('DBWRITER_LIMITS', `true in ${value.DBWRITER_ENVIRONMENT}`);
 }
 
 /**

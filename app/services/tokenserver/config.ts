@@ -30,10 +30,10 @@ const issuerUrls = z
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const TOKENSERVER_SETTINGS = z
   .strictObject({
-    TOKENSERVER_ENVIRONMENT: oneOf('development', 'loadtest', 'production')
+    TOKENSERVER_ENVIRONMENT: oneOf('development', 'evaluation', 'loadtest', 'production')
       .default('production')
       .describe(
-        'development allows trusting any issuer, and loadtest allows trusting the load generator key; both must be enabled explicitly',
+        'development allows trusting any issuer, evaluation allows http URLs, and loadtest allows trusting the load generator key; each must be enabled explicitly',
       ),
     ...serviceSettings('TOKENSERVER'),
     TOKENSERVER_PUBLIC_URL: httpUrl.describe('URL that clients use; its origin is the required assertion audience'),
@@ -129,13 +129,13 @@ export type TokenserverConfig = Readonly<z.infer<typeof TOKENSERVER_SETTINGS>>;
 function checkPublic(value: TokenserverConfig, reportIssue: ReportIssue): void {
   const urls = ['TOKENSERVER_PUBLIC_URL', 'TOKENSERVER_ACCOUNTS_URL', 'TOKENSERVER_OAUTH_URL'] as const;
   for (const name of urls)
-    if (value[name]?.startsWith('http:') === true)
+    if (value[name]?.startsWith('http:') === true && value.TOKENSERVER_ENVIRONMENT !== 'evaluation')
       reportIssue(name, `an https URL in ${value.TOKENSERVER_ENVIRONMENT}`);
   if (value.TOKENSERVER_OTHER_ISSUERS?.some((url) => url.startsWith('http:')) === true)
     reportIssue('TOKENSERVER_OTHER_ISSUERS', `https URLs in ${value.TOKENSERVER_ENVIRONMENT}`);
   if (value.TOKENSERVER_ANY_ISSUER) reportIssue('TOKENSERVER_ANY_ISSUER', `false in ${value.TOKENSERVER_ENVIRONMENT}`);
-  if (value.TOKENSERVER_ENVIRONMENT === 'production' && value.TOKENSERVER_LOADTEST_KEY !== undefined)
-    reportIssue('TOKENSERVER_LOADTEST_KEY', 'unset in production');
+  if (value.TOKENSERVER_ENVIRONMENT !== 'loadtest' && value.TOKENSERVER_LOADTEST_KEY !== undefined)
+    reportIssue('TOKENSERVER_LOADTEST_KEY', `unset in ${value.TOKENSERVER_ENVIRONMENT}`);
 }
 
 /**

@@ -9,7 +9,7 @@ import { createIssueReporter, type Environment, readConfig } from '../../platfor
 import {
   callSettings,
   checkTlsFiles,
-  developmentOrProduction,
+  serviceMode,
   serviceSettings,
   withRolePrefix,
 } from '../../platform/settings/service-settings.ts';
@@ -29,7 +29,7 @@ import { CONFIRMATION_SETTINGS, checkStore, sessionIdleMs, storeSettings } from 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const WEBHEAD_SETTINGS = z
   .strictObject({
-    WEBHEAD_ENVIRONMENT: developmentOrProduction,
+    WEBHEAD_ENVIRONMENT: serviceMode,
     ...serviceSettings('WEBHEAD'),
     WEBHEAD_PROCESSES: integerFrom(1, 256).describe('number of worker processes that share the port'),
     WEBHEAD_PUBLIC_URL: httpUrl.describe('URL that clients use; request MACs cover its host and port'),
@@ -108,8 +108,11 @@ export const WEBHEAD_SETTINGS = z
         reportIssue('WEBHEAD_PUBLIC_URL', 'an https URL in production');
       if (!value.WEBHEAD_CONTENT_URL.startsWith('https:'))
         reportIssue('WEBHEAD_CONTENT_URL', 'an https URL in production');
-      if (!value.WEBHEAD_LIMITS) reportIssue('WEBHEAD_LIMITS', 'true in production');
-      if (value.WEBHEAD_VERIFIER_VERSION === 0) reportIssue('WEBHEAD_VERIFIER_VERSION', '1 or 2 in production');
+    }
+    if (value.WEBHEAD_ENVIRONMENT !== 'development') {
+      if (!value.WEBHEAD_LIMITS) reportIssue('WEBHEAD_LIMITS', `true in ${value.WEBHEAD_ENVIRONMENT}`);
+      if (value.WEBHEAD_VERIFIER_VERSION === 0)
+        reportIssue('WEBHEAD_VERIFIER_VERSION', `1 or 2 in ${value.WEBHEAD_ENVIRONMENT}`);
     }
   });
 

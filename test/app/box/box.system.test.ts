@@ -196,16 +196,21 @@ describe('a box on a terminal with --listen', () => {
     await eventually(() => expect(stripVTControlCharacters(printed)).toMatch(/INFO: webhead: refused a request/));
   });
 
-  test('serves clients and the inbox only on the given address', async () => {
+  test('serves clients only on the given address, and the inbox only on 127.0.0.1', async () => {
     const mailUrl = urlAfter('Email');
-    for (const url of [urlAfter('ready at'), mailUrl]) expect(new URL(url).hostname).toBe('127.0.0.2');
+    expect([urlAfter('ready at'), mailUrl].map((url) => new URL(url).hostname)).toEqual(['127.0.0.2', '127.0.0.1']);
     expect((await fetch(`${mailUrl}/__lbheartbeat__`)).status).toBe(200);
     const certificate = new X509Certificate(await readFile(join(folder, 'https/certificate.pem')));
     expect(certificate.checkIP('127.0.0.2')).toBe('127.0.0.2');
-    // The port must still be free on other addresses.
-    const other = createServer().listen(Number(new URL(mailUrl).port), '127.0.0.1');
-    await once(other, 'listening');
-    other.close();
+    // Each port must still be free on the other address.
+    for (const [url, host] of [
+      [urlAfter('ready at'), '127.0.0.1'],
+      [mailUrl, '127.0.0.2'],
+    ] as const) {
+      const other = createServer().listen(Number(new URL(url).port), host);
+      await once(other, 'listening');
+      other.close();
+    }
   });
 
   test(

@@ -42,7 +42,7 @@ function warningsOf(
   const config = loadBoxConfig(request);
   const warnings = startWarnings(request, config, {
     publicUrl: config.BOX_PUBLIC_URL ?? 'http://127.0.0.1:9000',
-    tokenEndpoint: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
+    tokenEndpoint: config.BOX_TOKEN_URL ?? (config.mode === 'production' ? undefined : 'http://127.0.0.1:9002'),
     storageNode: resolveStorageNode(config, isStoragePortTaken ? 0 : 8000),
     isStoragePortTaken,
     ports: {
@@ -69,12 +69,9 @@ test.each([
   ],
   [
     ['--listen', '0.0.0.0'],
-    ['--public-url', '--listen', '--storage-url'],
+    ['--public-url', '--storage-url'],
   ],
-  [
-    ['--listen', '192.168.1.9', '--https'],
-    ['--listen', '--storage-url'],
-  ],
+  [['--listen', '192.168.1.9', '--https'], ['--storage-url']],
   [['--hawk-skew', '60'], ['--hawk-skew']],
   [PRODUCTION, ['--token-url']],
   [
@@ -130,7 +127,9 @@ test("warns when a new storage service takes over an external server's address",
 test('a folder that has run before still starts with a token URL as --url, and warns', async () => {
   const folder = tempDir();
   (await openDataFolder(folder)).unlock();
-  expect(warnedSettings(['--data', folder, '--url', 'https://sync.example.org/1.0/sync/1.5'])).toEqual(['--url']);
+  expect(warnedSettings(['--data', folder, '--no-mail', '--url', 'https://sync.example.org/1.0/sync/1.5'])).toEqual([
+    '--url',
+  ]);
 });
 
 test('lists the variables that are ignored because options were given', () => {

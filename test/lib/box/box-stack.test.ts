@@ -35,6 +35,7 @@ test('the stack has one instance, with the box role', () => {
 
 test('the box runs in production mode on the configured domains and sends email through SES', () => {
   expect(readBoxConfig(fileOf('box'))).toEqual({
+    mode: 'production',
     BOX_PRODUCTION: true,
     BOX_SEPARATE_PROCESSES: true,
     BOX_PUBLIC_URL: 'https://accounts.dev.idp.example.org',

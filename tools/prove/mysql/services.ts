@@ -5,7 +5,6 @@ import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { findPorts } from '../../../app/box/network/ports.ts';
-import { loadBoxConfig } from '../../../app/box/options/options.ts';
 import { planBox, type Role } from '../../../app/box/plan/roles.ts';
 import { LOADTEST_HOST, makeAssertion, wellKnownKey } from '../../../app/domain/browserid/assertion-maker.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
@@ -13,7 +12,7 @@ import { MYSQL_ROLES, type MysqlRole } from '../../../app/storage/mysql/roles.ts
 import type { Link } from '../../mysql/link.ts';
 import { type MysqlPair, REGIONS } from '../../mysql/pair.ts';
 import { type Services, startServices } from '../services/services.ts';
-import { PUBLIC_URL, type RegionOptions, WEBHEAD_OVERRIDES } from '../services/settings.ts';
+import { type RegionOptions, regionConfig, WEBHEAD_OVERRIDES } from '../services/settings.ts';
 
 const LOOPBACK = 'http://127.0.0.1';
 export const STORAGE_NODE = 'https://storage.example';
@@ -63,9 +62,8 @@ export async function startMysqlServices(
     };
   };
   const plan = ({ region, folder, data, ports }: RegionOptions) => {
-    const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
     const options = { data, ports: { ...ports, ...portsOf(region) }, release: folder, cassandra: undefined };
-    return planBox(loadBoxConfig({ parameters, environment: {} }), options).roles.map((role) => {
+    return planBox(regionConfig(folder), options).roles.map((role) => {
       const name = MYSQL_ROLES.find((candidate) => candidate === role.name);
       const kept = Object.entries(role.settings).filter(([setting]) => !setting.endsWith('_SQLITE_FILE'));
       return { ...role, settings: { ...Object.fromEntries(kept), ...(name && settingsOf(region, name)) } };

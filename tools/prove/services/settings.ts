@@ -5,6 +5,7 @@
 
 import type { DataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import type { BoxPorts } from '../../../app/box/network/ports.ts';
+import type { BoxConfig } from '../../../app/box/options/config.ts';
 import { loadBoxConfig } from '../../../app/box/options/options.ts';
 import { planBox, type Role } from '../../../app/box/plan/roles.ts';
 import { ACCOUNTS_HOST } from '../../rigs/cassandra/plan.ts';
@@ -41,13 +42,17 @@ export interface RegionOptions {
   readonly folder: string;
 }
 
+/** The services listen on loopback, and need the development features although their URL has another host. */
+export function regionConfig(folder: string): BoxConfig {
+  const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
+  return { ...loadBoxConfig({ parameters, environment: {} }), mode: 'development' };
+}
+
 export function planRegionServices(
   cluster: TestCluster,
   { region, folder, ...options }: RegionOptions,
 ): readonly Role[] {
-  const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
-  const box = loadBoxConfig({ parameters, environment: {} });
-  const { roles } = planBox(box, { ...options, release: folder, cassandra: cluster.access(region) });
+  const { roles } = planBox(regionConfig(folder), { ...options, release: folder, cassandra: cluster.access(region) });
   const overrides = settingOverrides(region, cluster);
   return roles.map((role) => ({ ...role, settings: { ...role.settings, ...overrides[role.name] } }));
 }

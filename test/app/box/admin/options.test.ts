@@ -11,7 +11,7 @@ test.each([
   '--listen 0.0.0.0',
   '--listen ::1',
   '--listen 192.168.1.5 --https',
-  '--url https://sync.example.org',
+  '--url https://sync.example.org --no-mail',
   '--url http://localhost:8080',
 ])('accepts --admin %s', (options) => {
   expect(load(options).BOX_ADMIN).toBe(true);

@@ -215,11 +215,11 @@ test.each([
   ['::1', 'http://[::1]:1'],
   ['192.0.2.7', 'http://192.0.2.7:1'],
   ['localhost', 'http://localhost:1'],
-])('a box that listens on %s advertises %s', (host, url) => {
+])('a box that listens on %s advertises %s, and keeps its inbox on loopback', (host, url) => {
   const config = loadBoxConfig({ parameters: ['--listen', host], environment: {} });
   const plan = planBox(config, { ...PLAN_OPTIONS, cassandra: undefined });
   expect(plan.publicUrl).toBe(url);
-  expect(plan.mailUrl).toBe(url.replace(/1$/, '2'));
+  expect(plan.mailUrl).toBe('http://127.0.0.1:2');
   const inner = plan.roles.filter(({ name }) => ['keysigner', 'dbwriter'].includes(name));
   expect(inner.map(({ heartbeatUrl }) => new URL(heartbeatUrl).hostname)).toEqual(['127.0.0.1', '127.0.0.1']);
 });
@@ -247,7 +247,7 @@ test('--url sets the URL of every service, and its errors are reported once', ()
   expect(optionErrors(...args.slice(0, -1), 'http://sync.example.org')).toEqual([
     '--url: got "http://sync.example.org", allowed: an https URL in production',
   ]);
-  expect(optionErrors('--url', `https://${'a'.repeat(60)}.org`)).toEqual([
+  expect(optionErrors('--no-mail', '--url', `https://${'a'.repeat(60)}.org`)).toEqual([
     expect.stringMatching(/^--url: .* 64 characters at most$/),
   ]);
 });
@@ -268,9 +268,77 @@ test('with --https, the storage service uses TLS only if its URL is https', () =
 
 test('--loadtest requires a loopback address, because its key is public', () => {
   expect(optionErrors('--loadtest', '--listen', '127.0.0.2')).toEqual([]);
-  expect(optionErrors('--loadtest', '--listen', '0.0.0.0')).toEqual([
-    '--loadtest: got "true", allowed: false unless --listen is a loopback address',
+  for (const option of ['--listen=0.0.0.0', '--url=http://nas.example'])
+    expect(optionErrors('--loadtest', option)).toEqual([
+      '--loadtest: got "true", allowed: false unless --listen and all URLs are on loopback',
+    ]);
+});
+
+test.each([
+  ['--listen 127.0.0.2 --https', 'development'],
+  ['--url https://sync.localhost', 'development'],
+  ['--storage-node https://storage.example.org', 'development'],
+  ['--listen ::', 'evaluation'],
+  ['--listen 192.168.1.9 --https', 'evaluation'],
+  ['--url http://nas.example', 'evaluation'],
+  ['--token-url https://tokens.example.org', 'evaluation'],
+  ['--storage-url http://192.168.1.9:8000', 'evaluation'],
+  ['--url https://sync.example.org --no-mail', 'production'],
+  ['--url https://192.168.1.9 --no-mail', 'production'],
+  ['--url https://localhost --no-mail --production', 'production'],
+])('%s runs every service in %s', (options, mode) => {
+  const { dbwriter, webhead, tokenserver } = rolesOf(options.split(' '));
+  const modes = [dbwriter.DBWRITER_ENVIRONMENT, webhead.WEBHEAD_ENVIRONMENT, tokenserver?.TOKENSERVER_ENVIRONMENT];
+  expect(modes).toEqual([mode, mode, mode]);
+});
+
+test('a server that others can reach has the protections of production', () => {
+  const reachable = rolesOf(['--url', 'http://nas.example', '--smtp', 'mail.example.org']);
+  expect(reachable.dbwriter).toMatchObject({
+    DBWRITER_LIMITS: true,
+    DBWRITER_LOCKOUT: true,
+    DBWRITER_SIGN_UP: 'closed',
+    DBWRITER_SMTP_TLS: true,
+  });
+  expect(reachable.webhead).toMatchObject({
+    WEBHEAD_LIMITS: true,
+    WEBHEAD_SIGN_UP_FORM: false,
+    WEBHEAD_REDIRECT_DOMAIN: 'nas.example',
+  });
+  const { keysigner } = rolesOf([...PRODUCTION, '--no-mail']);
+  expect(reachable.keysigner).toMatchObject({
+    KEYSIGNER_SIGNATURES_PER_MINUTE_PER_UID: keysigner.KEYSIGNER_SIGNATURES_PER_MINUTE_PER_UID,
+    KEYSIGNER_SIGNATURES_PER_MINUTE_PER_CALLER: keysigner.KEYSIGNER_SIGNATURES_PER_MINUTE_PER_CALLER,
+  });
+  expect(rolesOf(['--listen', '0.0.0.0']).sink).toMatchObject({ MAIL_SINK_LISTEN_HOST: '127.0.0.1' });
+});
+
+test('a public https URL overrides BOX_PRODUCTION=false, and the errors say so', () => {
+  expect(variableErrors({ BOX_PRODUCTION: 'false', BOX_LOADTEST: 'true' })).toEqual([
+    'BOX_LOADTEST: got "true", allowed: false in production (a public https URL implies production)',
   ]);
+});
+
+test.each([
+  ['', 30],
+  ['--password-history 90', 90],
+  ['--password-history 0', 0],
+  ['--accounts mozilla', undefined],
+  ['--mysql mysql.json', undefined],
+  ['--store cassandra --cassandra-jars /jars', undefined],
+])('with "%s", the password history lasts %s days', (options, days) => {
+  const config = loadBoxConfig({ parameters: options.split(' ').filter(Boolean), environment: {} });
+  const { roles } = planBox(config, { ...PLAN_OPTIONS, cassandra: undefined });
+  const settings = Object.assign({}, ...roles.map((role) => role.settings));
+  expect(settings.SYNCSTORAGE_PASSWORD_HISTORY_DAYS).toBe(days?.toString());
+  expect(settings.WEBHEAD_PASSWORD_HISTORY_DAYS).toBe(days ? String(days) : undefined);
+});
+
+test('without the built-in storage service, the pages offer no password history', () => {
+  const config = loadBoxConfig({ parameters: ['--storage-node', 'https://storage.example.org'], environment: {} });
+  const ports = { ...PLAN_OPTIONS.ports, syncstorage: 0 };
+  const { roles } = planBox(config, { ...PLAN_OPTIONS, ports, cassandra: undefined });
+  expect(readWebheadConfig(roles.at(-1)?.settings ?? {}).WEBHEAD_PASSWORD_HISTORY_DAYS).toBeFalsy();
 });
 
 test('production requires TLS to a remote SMTP server', () => {

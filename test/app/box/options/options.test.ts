@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, jest, test } from '@jest/globals';
 import { readBoxConfig } from '../../../../app/box/options/config.ts';
+import { signUpPolicyOf } from '../../../../app/box/options/mode.ts';
 import { BOX_OPTIONS } from '../../../../app/box/options/option-table.ts';
 import { loadBoxConfig, optionsTakenByNpm } from '../../../../app/box/options/options.ts';
 import { readSecret } from '../../../../app/platform/settings/secrets.ts';
@@ -18,8 +19,8 @@ const SECRETS = [
 ];
 const read = (variables: object) => () => readBoxConfig({ ...REQUIRED, ...variables });
 
-test.each(['BOX_SIGN_UP', 'BOX_SIGN_UP_ALLOW'])('rejects an empty %s', (name) =>
-  expect(read({ [name]: '' })).toThrow(`${name}: got ""`),
+test.each(['BOX_SIGN_UP', 'BOX_SIGN_UP_ALLOW'])('an empty %s leaves a reachable server closed', (name) =>
+  expect(signUpPolicyOf(read({ [name]: '', BOX_LISTEN_HOST: '0.0.0.0' })())).toBe('closed'),
 );
 
 test.each(['BOX_HAWK_SKEW_SECONDS', 'BOX_HTTPS'])('uses the default for an empty %s, with a warning', (name) => {
@@ -31,19 +32,6 @@ test.each(['BOX_HAWK_SKEW_SECONDS', 'BOX_HTTPS'])('uses the default for an empty
     warn.mockRestore();
   }
 });
-
-test('accepts an empty allowlist if sign-up is closed', () => {
-  expect(read({ BOX_SIGN_UP: 'closed', BOX_SIGN_UP_ALLOW: '' })().BOX_SIGN_UP).toBe('closed');
-});
-
-test.each(['BOX_SIGN_UP', 'BOX_SIGN_UP_ALLOW', 'DBWRITER_SIGN_UP', 'npm_config_sign_up'])(
-  'does not leave sign-up open while ignoring %s',
-  (name) => {
-    const environment = { [name]: 'closed' };
-    expect(() => loadBoxConfig({ parameters: ['--no-mail'], environment })).toThrow(`${name}: would be ignored`);
-    expect(loadBoxConfig({ parameters: ['--sign-up', 'closed'], environment }).BOX_SIGN_UP).toBe('closed');
-  },
-);
 
 test('finds the options that went to npm', () => {
   const environment = { npm_config_production: 'true', npm_config_mail: '', npm_config_cache: '/cache' };

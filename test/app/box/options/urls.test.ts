@@ -7,7 +7,13 @@ import { parseServiceUrl } from '../../../../app/cli/options.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 
 const DATA = tempDir();
-const REQUIRED = { BOX_PORT: '9000', BOX_MAIL_PORT: '9001', BOX_DATA_FOLDER: DATA, BOX_PRODUCTION: 'false' };
+const REQUIRED = {
+  BOX_PORT: '9000',
+  BOX_MAIL_PORT: '9001',
+  BOX_DATA_FOLDER: DATA,
+  BOX_PRODUCTION: 'false',
+  BOX_MAIL: 'false',
+};
 
 describe.each([
   ['BOX_URL', '--url'],
@@ -18,7 +24,7 @@ describe.each([
   ['BOX_ACCOUNTS', '--accounts'],
 ] as const)('%s and %s', (variable, option) => {
   const fromOption = (url: string) =>
-    loadBoxConfig({ parameters: [option, url, '--data', DATA], environment: {} })[variable];
+    loadBoxConfig({ parameters: [option, url, '--data', DATA, '--no-mail'], environment: {} })[variable];
   const fromVariable = (url: string) =>
     loadBoxConfig({ parameters: [], environment: { ...REQUIRED, [variable]: url } })[variable];
 

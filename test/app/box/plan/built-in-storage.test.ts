@@ -49,9 +49,19 @@ describe('in development', () => {
     ],
     ['a new box with --port 0 uses any free port', ['--port', '0'], NEW, 0],
     ['--storage-port sets the port', ['--storage-port', '8001'], NEW, 8001],
-    ['--url only prefers port 8000', ['--url', URL], NEW, { preferred: 8000 }],
-    ['--url only prefers the previous port', ['--url', URL], historyOf([TAKEN], [TAKEN]), { preferred: 4711 }],
-    ['--url keeps an external server on port 8000', ['--url', URL], historyOf([DEFAULT_NODE]), { ifFree: 8000 }],
+    ['--url only prefers port 8000', ['--url', 'http://nas.example'], NEW, { preferred: 8000 }],
+    [
+      '--url only prefers the previous port',
+      ['--url', 'http://nas.example'],
+      historyOf([TAKEN], [TAKEN]),
+      { preferred: 4711 },
+    ],
+    [
+      '--url keeps an external server on port 8000',
+      ['--url', 'http://nas.example'],
+      historyOf([DEFAULT_NODE]),
+      { ifFree: 8000 },
+    ],
     ['--storage-url requires port 8000', ['--storage-url', 'http://192.168.1.9:8000'], NEW, 8000],
     ['--storage-node disables the service', ['--storage-node', 'http://127.0.0.1:5000'], NEW, undefined],
     [

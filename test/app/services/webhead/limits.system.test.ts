@@ -24,6 +24,9 @@ beforeAll(async () => {
   box = await startBox({
     parameters: [
       '--production',
+      '--sign-up',
+      'open',
+      '--no-backups',
       '--public-url',
       'https://accounts.example',
       '--processes',
