@@ -16,12 +16,16 @@ const AUTOCONFIG_LOADER: Preferences = {
   'general.config.sandbox_enabled': true,
 };
 
+/** With version 2, any script on the accounts server's origin gets the Sync key without a password. Our pairing uses 1. */
+export const PAIRING_VERSION_PREFERENCE = 'identity.fxaccounts.pairing.version';
+
 /** Sets the accounts server, from which Firefox discovers all other URLs. @param accountsUrl the public URL */
 export function accountPreferences(accountsUrl: string): Preferences {
   return {
     'identity.fxaccounts.autoconfig.uri': accountsUrl,
     // Firefox needs this hidden preference even on loopback.
     ...(accountsUrl.startsWith('http:') ? { 'identity.fxaccounts.allowHttp': true } : {}),
+    [PAIRING_VERSION_PREFERENCE]: 1,
   };
 }
 

@@ -36,7 +36,7 @@ describe('a box with separate processes on its first start', () => {
 
   test('prints four plain lines on standard output, and JSON lines on standard error', () => {
     expect(box.printed()).toMatch(
-      /^firefox identity\.fxaccounts\.autoconfig\.uri=http:\/\/127\.0\.0\.1:\d+ identity\.fxaccounts\.allowHttp=true\ntokens http:\/\/127\.0\.0\.1:\d+\/1\.0\/sync\/1\.5\nstorage http:\/\/127\.0\.0\.1:\d+\nready http:\/\/127\.0\.0\.1:\d+ http:\/\/127\.0\.0\.1:\d+ in \d+ ms\n$/,
+      /^firefox identity\.fxaccounts\.autoconfig\.uri=http:\/\/127\.0\.0\.1:\d+ identity\.fxaccounts\.allowHttp=true identity\.fxaccounts\.pairing\.version=1\ntokens http:\/\/127\.0\.0\.1:\d+\/1\.0\/sync\/1\.5\nstorage http:\/\/127\.0\.0\.1:\d+\nready http:\/\/127\.0\.0\.1:\d+ http:\/\/127\.0\.0\.1:\d+ in \d+ ms\n$/,
     );
     const others = box
       .logs()

@@ -68,6 +68,7 @@ test('opens the sign-in page with the server configured, and removes the tempora
   expect(seen[0]).toBe('opens about:preferences#sync');
   expect(seen).toContain(`user_pref("identity.fxaccounts.autoconfig.uri", "${url}");${MARKER}`);
   expect(seen).toContain(`user_pref("identity.fxaccounts.allowHttp", true);${MARKER}`);
+  expect(seen).toContain(`user_pref("identity.fxaccounts.pairing.version", 1);${MARKER}`);
   expect(seen).toContain(`user_pref("browser.aboutwelcome.enabled", false);${MARKER}`);
   expect(profiles()).toEqual([]);
 });

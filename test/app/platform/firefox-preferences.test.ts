@@ -4,9 +4,10 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from '@jest/globals';
 import { accountPreferences, autoConfigFiles, userJsFile } from '../../../app/platform/firefox/firefox-preferences.ts';
 
-test('user.js allows HTTP only for an http URL', () => {
+test('user.js pins pairing to version 1, and allows HTTP only for an http URL', () => {
   expect(userJsFile(accountPreferences('https://example.org/sync')).text).toBe(
-    'user_pref("identity.fxaccounts.autoconfig.uri", "https://example.org/sync");\n',
+    'user_pref("identity.fxaccounts.autoconfig.uri", "https://example.org/sync");\n' +
+      'user_pref("identity.fxaccounts.pairing.version", 1);\n',
   );
   expect(userJsFile(accountPreferences('http://127.0.0.1:9000')).text).toContain(
     'user_pref("identity.fxaccounts.allowHttp", true);\n',

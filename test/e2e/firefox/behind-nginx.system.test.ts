@@ -116,6 +116,7 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
     await page.goto(SYNC.url);
     expect(await page.$$eval('ol ul li', (items) => items.map(({ textContent }) => textContent))).toEqual([
       'identity.fxaccounts.autoconfig.uri = https://id.example.test',
+      'identity.fxaccounts.pairing.version = 1',
       'services.sync.tokenServerURI = https://sync.example.test/1.0/sync/1.5',
     ]);
     await inviteUser(accounts, first, ANA);

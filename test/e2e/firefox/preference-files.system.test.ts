@@ -14,7 +14,10 @@ import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(240_000);
 
-declare const Services: { dirsvc: { get(name: string, type: unknown): { path: string } } };
+declare const Services: {
+  dirsvc: { get(name: string, type: unknown): { path: string } };
+  prefs: { getIntPref(name: string, fallback: number): number };
+};
 declare const Ci: { nsIFile: unknown };
 declare const ChromeUtils: { importESModule(name: string): { Weave: { Service: { storageURL: string } } } };
 
@@ -79,6 +82,8 @@ const FILE_NAMES = ['user.js', 'autoconfig.js', 'firefox.cfg'];
     expect(await firefox.storageUrl()).toMatch(`${storageUrl}/1.5/`);
   }
 
+  const pairingVersion = () => firefox.run(() => Services.prefs.getIntPref('identity.fxaccounts.pairing.version', 0));
+
   async function signOut(): Promise<void> {
     await firefox.signOut();
     await until('the reset', async () => (await firefox.preference('services.sync.username')) === '', FIREFOX_WAIT);
@@ -89,6 +94,7 @@ const FILE_NAMES = ['user.js', 'autoconfig.js', 'firefox.cfg'];
       const userJs = readFileSync(join(downloads[mode], 'user.js'), 'utf8');
       firefox = await startFirefox({ accountsUrl: boxes.local.accountsUrl, userJs });
       await expectSyncWith(boxes[mode]);
+      expect(await pairingVersion()).toBe(1);
     });
 
     test('AutoConfig makes Firefox sync with the server, also after a sign-out', async () => {
@@ -97,6 +103,7 @@ const FILE_NAMES = ['user.js', 'autoconfig.js', 'firefox.cfg'];
       await expectSyncWith(boxes[mode]);
       await signOut();
       await expectSyncWith(boxes[mode]);
+      expect(await pairingVersion()).toBe(1);
     });
   });
 

@@ -129,20 +129,22 @@ const preferencesOn = (page: Page) => page.locator('ol ul li').allTextContents()
       expect(new Set(heights).size).toBe(1);
     });
 
-    test('offers files that set only the accounts server, whose URL may have a path', async () => {
+    test('offers files that set only the accounts server, whose URL may have a path, and the pairing version', async () => {
       const publicUrl = `${PUBLIC_URL}/sync`;
       const app = fastify();
       registerPages(app, { pages: await readPages(pagesFolder), publicUrl, redirectDomain: 'example.test' });
       const page = await openPage(`${PUBLIC_URL}/connect_another_device`, texts.locale, app);
       await expectUsable(page, texts);
       const args = `("identity.fxaccounts.autoconfig.uri", "${publicUrl}");\n`;
+      const pin = '("identity.fxaccounts.pairing.version", 1);\n';
+      expect(await page.locator('#device-computer ol').first().textContent()).toMatch(/pairing\.version (to|como) 1,/);
       expect(await downloadFiles(page)).toEqual({
-        'user.js': `user_pref${args}`,
+        'user.js': `user_pref${args}user_pref${pin}`,
         'autoconfig.js': `pref("general.config.filename", "firefox.cfg");
 pref("general.config.obscure_value", 0);
 pref("general.config.sandbox_enabled", true);
 `,
-        'firefox.cfg': `// Firefox skips the first line.\ndefaultPref${args}`,
+        'firefox.cfg': `// Firefox skips the first line.\ndefaultPref${args}defaultPref${pin}`,
       });
     });
 
@@ -160,6 +162,7 @@ pref("general.config.sandbox_enabled", true);
       const page = await openExternal('https://id.example.test');
       expect(await preferencesOn(page)).toEqual([
         'identity.fxaccounts.autoconfig.uri = https://id.example.test',
+        'identity.fxaccounts.pairing.version = 1',
         `services.sync.tokenServerURI = ${TOKENS_URL}`,
       ]);
       expect(await phoneValuesOn(page)).toEqual(['https://id.example.test', PUBLIC_URL, 'https://id.example.test']);
@@ -189,6 +192,7 @@ pref("general.config.sandbox_enabled", true);
         expect(await preferencesOn(page)).toEqual([
           `identity.fxaccounts.autoconfig.uri = ${accounts.url}`,
           'identity.fxaccounts.allowHttp = true',
+          'identity.fxaccounts.pairing.version = 1',
           `services.sync.tokenServerURI = ${url}/1.0/sync/1.5`,
         ]);
         expect(await page.locator('.url-code, #device-phone ol').count()).toBe(0);

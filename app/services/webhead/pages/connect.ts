@@ -1,7 +1,11 @@
 /** The page that explains how to connect a device to this server. It needs no sign-in, and shows no credential. */
 
 import { encodeQR } from 'qr';
-import { accountPreferences, type Preferences } from '../../../platform/firefox/firefox-preferences.ts';
+import {
+  accountPreferences,
+  PAIRING_VERSION_PREFERENCE,
+  type Preferences,
+} from '../../../platform/firefox/firefox-preferences.ts';
 import { isLoopbackUrl } from '../../../platform/http/addresses.ts';
 import { escapeHtml } from '../../../platform/text/escape-html.ts';
 import { code, preferenceFilesHtml } from './connect-files.ts';
@@ -27,6 +31,7 @@ const ENGLISH = {
   desktop: 'Computer',
   desktopSteps: [
     `Open <code>about:config</code>, and set <code>${DESKTOP_PREFERENCE}</code> to the URL. In LibreWolf, also set <code>${ENABLED_PREFERENCE}</code> to <code>true</code>.`,
+    `Set <code>${PAIRING_VERSION_PREFERENCE}</code> to <code>1</code>, so that no script gets your Sync key without your password. If it is missing, create it as a <em>Number</em>.`,
     'Restart Firefox.',
     'Open Settings, <em>Account and sync</em>, and sign in.',
   ],
@@ -68,6 +73,7 @@ const BRAZILIAN_PORTUGUESE: ConnectTexts = {
   desktop: 'Computador',
   desktopSteps: [
     `Abra <code>about:config</code> e defina <code>${DESKTOP_PREFERENCE}</code> como a URL. No LibreWolf, defina também <code>${ENABLED_PREFERENCE}</code> como <code>true</code>.`,
+    `Defina <code>${PAIRING_VERSION_PREFERENCE}</code> como <code>1</code>, para que nenhum script obtenha sua chave do Sync sem a sua senha. Se ela não existir, crie-a como <em>Número</em>.`,
     'Reinicie o Firefox.',
     'Abra Configurações, <em>Conta e sincronização</em>, e entre.',
   ],
