@@ -70,6 +70,12 @@ export async function createEncryptingDevice(
     client,
     sessionToken,
     putMeta,
+    /** Lists the passwords engine as devices do that each choose their own engines. */
+    putSyncIds: () => {
+      const engines = { passwords: { version: 1, syncID: 'passwords' } };
+      const payload = JSON.stringify({ version: 1, globalSyncID: 'global', engines });
+      return call('PUT', '/storage/meta/syncids', { payload });
+    },
     putKeys,
     upload,
     uploadPayloads,

@@ -35,12 +35,18 @@ export function parsePasswordRecord(id: string, cleartext: unknown): PasswordRec
 
 /**
  * Whether devices sync passwords in the format that is read here. If they do not, turning that on wipes the collection.
+ * Devices that each choose their own engines ignore `declined`, and list in `meta/syncids` those that `meta/global` lacks.
  * @param metaGlobal the payload of `meta/global`
+ * @param metaSyncIds the payload of `meta/syncids`, or an empty string
  */
-export function syncsPasswords(metaGlobal: string): boolean {
+export function syncsPasswords(metaGlobal: string, metaSyncIds: string): boolean {
   try {
-    const { storageVersion, engines, declined } = JSON.parse(metaGlobal);
-    return storageVersion === 5 && engines.passwords.version === 1 && !declined?.includes('passwords');
+    const { storageVersion, syncID, engines, declined } = JSON.parse(metaGlobal);
+    if (storageVersion !== 5) return false;
+    if (engines?.passwords && !declined?.includes('passwords')) return engines.passwords.version === 1;
+    const syncIds = JSON.parse(metaSyncIds);
+    if (syncIds.version !== 1 || syncIds.globalSyncID !== syncID) return false;
+    return (engines?.passwords ?? syncIds.engines.passwords).version === 1;
   } catch {
     return false;
   }

@@ -316,6 +316,15 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     expect(await button(page, 'Restore').count()).toBe(0);
   });
 
+  test('restores for devices that list the passwords engine only in meta/syncids', async () => {
+    const { device, page, open } = await newUser([login('bank')]);
+    await device.putSyncIds();
+    await device.putMeta([]);
+    await open();
+    expect(await press(page, 'Restore')).toMatch('1 login is restored.');
+    expect(await device.logins()).toMatchObject([{ id: 'bank', password: 'secret-bank' }]);
+  });
+
   test('waits for a first sync that starts during a restore, and then uses its keys', async () => {
     const { device, page, open } = await newUser([login('bank')]);
     await page.clock.install();

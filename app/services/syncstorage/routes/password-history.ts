@@ -17,6 +17,7 @@ const ROUTES_FOR_RESTORING = new Set([
   'GET /info/collections',
   'GET /info/configuration',
   'GET /storage/meta/global',
+  'GET /storage/meta/syncids',
   'GET /storage/crypto/keys',
   'GET /storage/passwords',
   'GET /storage/passwords/:id',

@@ -299,5 +299,25 @@ test.each([
   ['{"storageVersion":5}', false],
   ['', false],
 ])('with the meta/global %s, passwords are synced: %s', (payload, expected) =>
-  expect(syncsPasswords(payload)).toBe(expected),
+  expect(syncsPasswords(payload, '')).toBe(expected),
 );
+
+test.each([
+  ['an entry in meta/syncids', {}, {}, true],
+  ['an engine that the account has declined', { declined: ['passwords'] }, {}, true],
+  ['a newer engine in meta/global', { engines: { passwords: { version: 2 } } }, {}, false],
+  ['a newer storage', { storageVersion: 6 }, {}, false],
+  ['the meta/syncids of an earlier meta/global', {}, { globalSyncID: 'earlier' }, false],
+  ['a newer meta/syncids', {}, { version: 2 }, false],
+  ['a newer engine in meta/syncids', {}, { engines: { passwords: { version: 2, syncID: 'b' } } }, false],
+  ['only other engines', {}, { engines: { tabs: { version: 1, syncID: 'b' } } }, false],
+])('per-device choices decide whether passwords are synced: %s', (_name, global, syncIds, expected) => {
+  const metaGlobal = { storageVersion: 5, syncID: 'a', engines: {}, ...global };
+  const metaSyncIds = {
+    version: 1,
+    globalSyncID: 'a',
+    engines: { passwords: { version: 1, syncID: 'b' } },
+    ...syncIds,
+  };
+  expect(syncsPasswords(JSON.stringify(metaGlobal), JSON.stringify(metaSyncIds))).toBe(expected);
+});

@@ -188,12 +188,13 @@ async function readLive(storage: EncryptedStorage, known?: LiveState): Promise<L
 
 async function downloadLive({ call, syncKey }: EncryptedStorage) {
   const metaGlobal = await readPayload(call, '/storage/meta/global');
+  const metaSyncIds = await readPayload(call, '/storage/meta/syncids');
   const keys = await readPasswordKeys(await readPayload(call, '/storage/crypto/keys'), syncKey);
   const { body } = await call<readonly StoredRecord[]>('/storage/passwords?full=1');
   const records = new Map((await decryptAll(body, keys)).map(({ id, record }) => [id, record]));
   const restored = body.filter(({ payload }) => isMarkedAsRestored(payload));
   const restores = restored.map(({ id, modified }) => writeKey(id, 1000 * modified));
-  return { keys, uploadKey: syncsPasswords(metaGlobal) ? keys[0] : undefined, records, restores };
+  return { keys, uploadKey: syncsPasswords(metaGlobal, metaSyncIds) ? keys[0] : undefined, records, restores };
 }
 
 /** @returns an empty string if the record is missing */
