@@ -4,6 +4,7 @@ import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
 import { INTERNAL_LIMITS } from '../../limits.ts';
 import type { Caller } from '../../ports.ts';
 import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from '../steps.ts';
+import { createEviction, type VersionRow } from './eviction.ts';
 import type { ExpiryClock } from './expiry-clock.ts';
 
 const { passwordHistoryBytes, passwordHistoryKeys } = INTERNAL_LIMITS;
@@ -22,15 +23,10 @@ export interface HistoryRemoval {
   eraseAccount(owner: string, isEnabled: boolean): void;
   /** Deletes the owner's off switch, and any key id of the owner's uids. */
   forgetAccount(owner: string): void;
-  /** Evicts the user's oldest versions until the limits are met. */
+  /** Evicts the user's versions until the limits are met. */
   trim(uid: number): Steps;
   /** Runs one cleanup step. @returns whether more work may remain */
   clean(): boolean;
-}
-
-interface VersionRow {
-  readonly row: number;
-  readonly bytes: number;
 }
 
 interface HistoryRow {
@@ -47,6 +43,7 @@ export function createHistoryRemoval(
   clock: ExpiryClock | undefined,
   now: () => number,
 ): HistoryRemoval {
+  const eviction = createEviction(database);
   const prepareSelection = (where: string, offset = 0) => {
     const select = database.prepare(
       `SELECT rowid AS row, bytes FROM passwordVersions AS version WHERE ${where} LIMIT ${STEP_RECORDS} OFFSET ${offset}`,
@@ -54,7 +51,6 @@ export function createHistoryRemoval(
     return (value: SQLInputValue) => rowsForOneStep(select.all(value) as unknown as readonly VersionRow[]);
   };
   const selectVersions = prepareSelection('history = ?');
-  const selectOldest = prepareSelection('history = ? AND isKeys = 0 ORDER BY replacedAt, rowid');
   const selectExcessKeys = prepareSelection('history = ? AND isKeys = 1 ORDER BY replacedAt DESC', passwordHistoryKeys);
   const selectExpired = prepareSelection('isKeys = 0 AND savedAt <= ?');
   // A password that was uploaded before the keys were replaced may need them, even if it was deleted much later.
@@ -89,15 +85,22 @@ export function createHistoryRemoval(
     for (const { row } of rows) deleteVersion.run(row);
     return rows.length > 0;
   };
-  const selectExcess = (history: HistoryRow | undefined): readonly VersionRow[] => {
-    if (history === undefined) return [];
+  /** @returns whether more work may remain */
+  const trimOneStep = (history: HistoryRow | undefined): boolean => {
+    if (history === undefined) return false;
     let excessBytes = history.bytes - passwordHistoryBytes;
-    if (excessBytes <= 0) return selectExcessKeys(history.number);
-    return selectOldest(history.number).filter(({ bytes }) => {
+    if (excessBytes <= 0) {
+      const keys = selectExcessKeys(history.number);
+      return keys.length > 0 && inTransaction(database, () => remove(keys));
+    }
+    const candidates = eviction.nextCandidates(history.number);
+    if (candidates === 'searching') return true;
+    const rows = rowsForOneStep(candidates).filter(({ bytes }) => {
       const isExcess = excessBytes > 0;
       excessBytes -= bytes;
       return isExcess;
     });
+    return inTransaction(database, () => remove(rows));
   };
   const detach = (history: number) => {
     deleteWipes.run(history);
@@ -105,9 +108,12 @@ export function createHistoryRemoval(
   };
   const cleanAnyErased = () => {
     const history = findErased.get()?.['number'];
+    if (history === undefined) return false;
     // The history's row goes last, so that no other user gets its number while it has versions.
-    if (history !== undefined && !remove(selectVersions(history))) deleteHistory.run(history);
-    return history !== undefined;
+    if (remove(selectVersions(history))) return true;
+    deleteHistory.run(history);
+    eviction.forget(Number(history));
+    return true;
   };
   const eraseUid = (uid: number, isCurrentHistory: boolean) => {
     const history = historyOf(uid);
@@ -141,12 +147,7 @@ export function createHistoryRemoval(
         deleteOwnedKeyIds.run(owner);
       }),
     *trim(uid) {
-      for (;;) {
-        const rows = selectExcess(historyOf(uid));
-        if (rows.length === 0) return;
-        inTransaction(database, () => remove(rows));
-        yield;
-      }
+      while (trimOneStep(historyOf(uid))) yield;
     },
     clean: () =>
       clock !== undefined &&
@@ -155,7 +156,7 @@ export function createHistoryRemoval(
         const cutoff = clock.cutoff();
         return [
           cleanAnyErased(),
-          remove(selectExcess(findOversized.get() as HistoryRow | undefined)),
+          trimOneStep(findOversized.get() as HistoryRow | undefined),
           remove(selectExpired(cutoff)) || remove(selectExpiredKeys(cutoff)),
         ].includes(true);
       }),

@@ -22,6 +22,7 @@ export const PASSWORD_HISTORY_TABLES = `
     replacedAt INTEGER NOT NULL, savedAt INTEGER NOT NULL, bytes INTEGER NOT NULL, payload TEXT NOT NULL
   ) STRICT;
   CREATE INDEX IF NOT EXISTS passwordVersionsByTime ON passwordVersions (history, isKeys, replacedAt);
+  CREATE INDEX IF NOT EXISTS passwordVersionsByLogin ON passwordVersions (history, isKeys, id, replacedAt);
   CREATE INDEX IF NOT EXISTS passwordVersionsByAge ON passwordVersions (isKeys, savedAt);
   CREATE TABLE IF NOT EXISTS passwordHistoryWipes (
     number INTEGER PRIMARY KEY, history INTEGER NOT NULL, name TEXT NOT NULL, replacedAt INTEGER NOT NULL,

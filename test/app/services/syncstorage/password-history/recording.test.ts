@@ -160,7 +160,7 @@ describe('the limits', () => {
   const storedMib = () =>
     Number(service.database.prepare('SELECT total(length(payload)) AS n FROM passwordVersions').get()?.['n']) / MIB;
 
-  test('beyond 10 MiB, the oldest versions go, and the history says how far it reaches', async () => {
+  test('beyond 10 MiB, the oldest intermediate versions go, and the history says how far it reaches', async () => {
     const ben = historyUser(service, 8, 'ben');
     await ben.save('a', 'of Ben', 'new');
     for (const keys of ['old keys', 'new keys']) await ana.saveKeys(keys);
@@ -169,9 +169,44 @@ describe('the limits', () => {
       await ana.save('a', letter.repeat(MIB));
       expect(Math.round(storedMib())).toBeLessThanOrEqual(10);
     }
-    expect((await ana.payloads()).map((payload) => payload[0]).join('')).toBe('nmlkjihgf');
-    expect(await ana.list()).toMatchObject({ since: START + 6010, keys: ['old keys'] });
+    expect((await ana.payloads()).map((payload) => payload[0]).join('')).toBe('nmlkjihga');
+    expect(await ana.list()).toMatchObject({ since: START + 7010, keys: ['old keys'] });
     expect(await ben.list()).toMatchObject({ since: START, versions: [{ payload: 'of Ben' }] });
+  });
+
+  test('a login that has two versions loses the older one before any login loses its only one', async () => {
+    const saveLarge = (id: string, letters: string) =>
+      ana.save(id, ...[...letters].map((letter) => letter.repeat(MIB)));
+    const letters = async () => (await ana.payloads()).map((payload) => payload[0]).join('');
+    await saveLarge('once', 'a-');
+    await saveLarge('twice', 'bc-');
+    await saveLarge('often', 'defghijklmn-');
+    expect(await letters()).toBe('nmlkjdcba');
+    for (const id of 'opqr') await saveLarge(id, `${id}-`);
+    expect(await letters()).toBe('rqpondcba');
+    await saveLarge('s', 's-');
+    expect(await letters()).toBe('srqpondca');
+    await saveLarge('t', 't-');
+    expect(await letters()).toBe('tsrqponca');
+    await saveLarge('u', 'u-');
+    expect(await letters()).toBe('utsrqponc');
+  });
+
+  test('a much-changed login pushes out none of 1,000 deleted ones, which take several steps to search', async () => {
+    const ids = Array.from({ length: 1000 }, (_, index) => `login${index}`);
+    const hundreds = Array.from({ length: 10 }, (_, index) => ids.slice(100 * index, 100 * index + 100));
+    await postBatch(...hundreds.map((some) => some.map((id) => ({ id, payload: id }))));
+    await ana.device('DELETE', PASSWORDS);
+    await storedAfterCleanup(service);
+    await ana.save('often', ...[...'abcdefghijklmno'].map((letter) => letter.repeat(MIB)));
+    const payloads = await ana.payloads();
+    expect(
+      payloads
+        .slice(0, 9)
+        .map((payload) => payload[0])
+        .join(''),
+    ).toBe('nmlkjihga');
+    expect(payloads.slice(9).toSorted()).toEqual(ids.toSorted());
   });
 
   test('the cleaner evicts what a large wipe adds', async () => {
