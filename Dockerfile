@@ -22,6 +22,8 @@ USER 1000:1000
 WORKDIR /
 # Not /backups: an anonymous volume would hide a forgotten mount, and be lost with the container.
 VOLUME /data
+# The default folder of the nightly backups, which the server uses only if it is mounted.
+ENV PICL_IDP_BACKUP_VOLUME=/backups
 EXPOSE 9000
 # With agent: false, the request bypasses an outbound proxy even if NODE_USE_ENV_PROXY is set.
 HEALTHCHECK --interval=30s --timeout=10s --start-period=60s \

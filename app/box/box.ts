@@ -87,8 +87,8 @@ async function startBox({ release, parameters, environment, startedAt, startedBy
   await applyStorageCapacity(plan, context, storageHistory);
   clearTimeout(slowStartTimer);
   backups?.startSchedule();
-  const backupNotices = backups?.status().notices;
-  printReady(plan, { config, authorityFile, admin, backupNotices, startedBy, startupMs: Date.now() - startedAt });
+  const backupStatus = backups?.status();
+  printReady(plan, { config, authorityFile, admin, backupStatus, startedBy, startupMs: Date.now() - startedAt });
   output.endStartup();
 }
 

@@ -9,7 +9,7 @@ import { isLoopbackUrl } from '../platform/http/addresses.ts';
 import { logsFolder } from '../platform/log/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log/log-segments.ts';
 import type { Admin } from './admin/start.ts';
-import type { BackupNotice } from './backup/schedule/status.ts';
+import type { BackupStatus } from './backup/schedule/status.ts';
 import { tokenServerPreference } from './external-accounts/firefox-preferences.ts';
 import type { BoxConfig } from './options/config.ts';
 import { needsInvitation, signUpPolicyOf } from './options/mode.ts';
@@ -27,7 +27,8 @@ interface StartResult {
   readonly admin?: Pick<Admin, 'url' | 'setupLink'> | undefined;
   /** The command that started the box, such as `npm start --`. */
   readonly startedBy: string;
-  readonly backupNotices?: readonly BackupNotice[] | undefined;
+  /** Undefined if backups are off. */
+  readonly backupStatus?: BackupStatus | undefined;
   readonly startupMs: number;
 }
 
@@ -38,7 +39,7 @@ export function printReady(plan: BoxPlan, result: StartResult): void {
 
 /** The last line signals that all services are ready. */
 function linesToParse(plan: BoxPlan, result: StartResult): readonly string[] {
-  const { config, authorityFile, admin, backupNotices = [], startupMs } = result;
+  const { config, authorityFile, admin, backupStatus, startupMs } = result;
   const { publicUrl, mailUrl, tokenEndpoint, builtInStorage, externalAccounts } = plan;
   const lines: string[] = [];
   // Without a token server, Firefox has nothing to sync with.
@@ -52,16 +53,17 @@ function linesToParse(plan: BoxPlan, result: StartResult): readonly string[] {
   if (authorityFile !== undefined) lines.push(`trust ${authorityFile} ${IMPORT_HINT}`);
   if (admin !== undefined) lines.push(`admin ${describeAdmin(admin)}`);
   if (needsInvitation(config)) lines.push(`sign-up is closed; to admit a user, run: ${nextCommand(plan, result)}`);
-  for (const { message } of backupNotices) lines.push(`backups ${message}`);
+  for (const { message } of backupStatus?.notices ?? []) lines.push(`backups ${message}`);
   const urls = mailUrl === undefined ? publicUrl : `${publicUrl} ${mailUrl}`;
   return [...lines, `ready ${urls} in ${startupMs} ms`];
 }
 
 function summary(plan: BoxPlan, result: StartResult): readonly string[] {
-  const { config, authorityFile, admin, backupNotices = [] } = result;
+  const { config, authorityFile, admin, backupStatus } = result;
   const rows = {
     Data: config.BOX_DATA_FOLDER,
     Logs: logsFolder() ?? join(config.BOX_DATA_FOLDER, BOX_LOGS_FOLDER),
+    Backups: backupStatus?.folder,
     Email: plan.mailUrl,
     Trust: authorityFile && `${authorityFile} ${IMPORT_HINT}`,
     // With external accounts, the status server serves this page.
@@ -71,7 +73,7 @@ function summary(plan: BoxPlan, result: StartResult): readonly string[] {
     Next: admin === undefined ? nextCommand(plan, result) : undefined,
   };
   const table = Object.entries(rows).flatMap(([name, value]) => (value ? [`  ${name.padEnd(9)}${value}`] : []));
-  const warnings = backupNotices.flatMap(({ message }) => [`Warning: ${message}`, '']);
+  const warnings = (backupStatus?.notices ?? []).flatMap(({ message }) => [`Warning: ${message}`, '']);
   return ['', `picl-idp is ready at ${plan.publicUrl}`, '', ...table, '', ...warnings, 'Press Ctrl-C to stop it.'];
 }
 

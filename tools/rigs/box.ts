@@ -124,7 +124,8 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
     processes: () => descendantProcesses(child.pid ?? 0),
     stop: async ({ keepData = false, signal = 'SIGTERM' } = {}) => {
       const code = await stopProcess(child, signal, stopTimeoutMs);
-      if (!keepData) await rm(folder, { recursive: true, force: true });
+      // In production, the second folder has the backups.
+      if (!keepData) for (const path of [folder, `${folder}-backups`]) await rm(path, { recursive: true, force: true });
       return code;
     },
     kill: async () => {

@@ -58,9 +58,9 @@ export interface Status {
   readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
   /** Null if the dbwriter does not respond. */
   readonly nodes: readonly StorageNode[] | null;
-  /** Null without `--backups`. */
+  /** Null if backups are off. */
   readonly backups: BackupStatus | null;
-  /** Null without `--backups`. */
+  /** Null if backups are off. */
   readonly backupList: BackupList | null;
   /** Null if the server sends no email. */
   readonly mail: MailStatus | null;

@@ -30,7 +30,7 @@ export interface StatusRouteOptions {
   readonly folder: string;
   readonly writer: NodeWriter;
   readonly checkHealth: CheckHealth;
-  /** Undefined without `--backups`. */
+  /** Undefined if backups are off. */
   readonly backups: BackupScheduler | undefined;
   readonly mail: MailStatus | null;
   /** 0 if the password history is off. */

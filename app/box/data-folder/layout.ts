@@ -64,7 +64,7 @@ function isWritable(path: string): boolean {
  * Looks the path up in Linux's mount table; only Linux can mount single files. Comparing device numbers would not work,
  * because a bind mount can have the same device as its parent.
  */
-function isMountPoint(realPath: string): boolean {
+export function isMountPoint(realPath: string): boolean {
   const mountTable = '/proc/self/mountinfo';
   if (!existsSync(mountTable)) return false;
   const escaped = realPath.replace(

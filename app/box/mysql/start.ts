@@ -26,6 +26,7 @@ import {
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, makePrivate } from '../data-folder/data-folder.ts';
 import { bindFolderToAccounts } from '../external-accounts/external-accounts.ts';
 import type { BoxConfig } from '../options/config.ts';
+import { makesBackups } from '../options/mode.ts';
 import type { MysqlAccess } from '../plan/role-settings.ts';
 import { DatabaseUnavailable } from '../processes/database-process.ts';
 import { writeRoleLogins } from './logins.ts';
@@ -124,7 +125,7 @@ async function backUpBeforeMigrations(
   mysqlSteps: readonly string[],
   { config, data, beforeMigrations }: StartOptions,
 ): Promise<void> {
-  if (config.BOX_BACKUPS === undefined) return;
+  if (!makesBackups(config)) return;
   const sqliteSteps = pendingSqliteMigrations(data, config);
   if (mysqlSteps.length === 0 && sqliteSteps.length === 0) return;
   // The backup reads MySQL's URL and login from a file in the data folder. Update that file first, because either may

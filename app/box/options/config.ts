@@ -11,7 +11,7 @@ import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
 import { isLoopbackUrl, localUrlHost } from '../../platform/http/addresses.ts';
 import { decodeRoutePath } from '../../platform/http/path-prefix.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
-import { type BoxMode, decideMode } from './mode.ts';
+import { type BoxMode, decideMode, makesBackups } from './mode.ts';
 import { BOX_OPTIONS } from './option-table.ts';
 
 type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };
@@ -52,7 +52,8 @@ function createUrlAwareReporter(payload: z.core.ParsePayload<GivenConfig>, value
 function checkCombinations(value: BoxConfig, report: ReportIssue): void {
   checkMail(value, report);
   checkOptionalTls(value, report);
-  checkBackups(value, report);
+  if (makesBackups(value)) checkBackups(value, report);
+  else checkBackupsOff(value, report);
   checkSyncStorage(value, report);
   checkCassandra(value, report);
   checkMysql(value, report);
@@ -132,14 +133,20 @@ function checkOptionalTls(value: BoxConfig, report: ReportIssue): void {
     );
 }
 
+function checkBackupsOff(value: BoxConfig, report: ReportIssue): void {
+  const allowed =
+    value.BOX_NIGHTLY_BACKUPS === false
+      ? 'unset when BOX_NIGHTLY_BACKUPS turns backups off'
+      : 'only with BOX_BACKUPS or in production';
+  for (const name of ['BOX_BACKUPS', 'BOX_BACKUP_DAYS', 'BOX_BACKUP_WEEKS'] as const)
+    if (value[name] !== undefined) report(name, allowed);
+  if (value.BOX_NIGHTLY_BACKUPS === true) report('BOX_NIGHTLY_BACKUPS', allowed);
+}
+
 function checkBackups(value: BoxConfig, report: ReportIssue): void {
   const { BOX_BACKUPS: folder } = value;
-  if (value.BOX_NIGHTLY_BACKUPS === false && folder !== undefined)
-    report('BOX_BACKUPS', 'unset when BOX_NIGHTLY_BACKUPS turns backups off');
-  if (folder === undefined) {
-    for (const name of ['BOX_BACKUP_DAYS', 'BOX_BACKUP_WEEKS'] as const)
-      if (value[name] !== undefined) report(name, 'only with BOX_BACKUPS');
-  } else if (value.BOX_STORE === 'cassandra')
+  if (folder === undefined) return;
+  if (value.BOX_STORE === 'cassandra')
     report('BOX_BACKUPS', 'unset with the cassandra store, whose accounts cannot be backed up');
   else if (isWithinFolder(folder, value.BOX_DATA_FOLDER ?? ''))
     report('BOX_BACKUPS', 'a folder outside BOX_DATA_FOLDER, so that the backups outlive it');

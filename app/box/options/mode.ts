@@ -34,3 +34,8 @@ export function signUpPolicyOf(config: BoxConfig): SignUpPolicy {
 export function needsInvitation(config: BoxConfig): boolean {
   return signUpPolicyOf(config) === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined;
 }
+
+/** Production makes backups unless the operator turns them off. Any other mode needs a folder. */
+export function makesBackups(config: BoxConfig): boolean {
+  return config.BOX_NIGHTLY_BACKUPS !== false && (config.mode === 'production' || config.BOX_BACKUPS !== undefined);
+}

@@ -96,7 +96,7 @@ export const BOX_OPTIONS = {
   }),
   BOX_BACKUPS: option(
     '--backups <folder>',
-    'write a verified backup to this folder every night, and before a schema migration (default: off)',
+    'write a verified backup to this folder every night, and before a schema migration (default in production: DATA-backups beside the data folder, or /backups in the image)',
     absolutePath.optional(),
     // An empty argument must fail validation, instead of selecting the working directory.
     { parse: (folder) => (folder === '' ? ' ' : resolve(folder)) },

@@ -19,7 +19,7 @@ export interface RunnerContext {
   readonly shutdown: Shutdown;
   /** Undefined without `--admin`, which needs one process. */
   readonly admin: Admin | undefined;
-  /** Undefined without `--backups`. */
+  /** Undefined if backups are off. */
   readonly backupMonitor: RequestListener | undefined;
 }
 

@@ -8,7 +8,7 @@ import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(180_000);
 
-const PRODUCTION = ['--production', '--no-mail', '--url', 'https://sync.example.test'];
+const PRODUCTION = ['--production', '--no-mail', '--no-backups', '--url', 'https://sync.example.test'];
 const OTHER_PROGRAM = `
   net.createServer().listen(8000, '127.0.0.1', () => net.createServer().listen(9002, '127.0.0.1', () => console.log('bound')));`;
 const PRINT_STATUSES = `

@@ -49,7 +49,7 @@ afterAll(() => {
 
 async function startBox(env: Readonly<Record<string, string>>, form: readonly string[] = []): Promise<void> {
   const data = join(folder, 'data');
-  const options = `--production --url https://localhost:${ports.proxy} --data ${data} --port ${ports.accounts} --token-port ${ports.tokens} --storage-port ${ports.storage} --smtp 127.0.0.1:${ports.smtp} --sender accounts@example.org`;
+  const options = `--production --no-backups --url https://localhost:${ports.proxy} --data ${data} --port ${ports.accounts} --token-port ${ports.tokens} --storage-port ${ports.storage} --smtp 127.0.0.1:${ports.smtp} --sender accounts@example.org`;
   box = await runAsService([...options.split(' '), ...form], {
     env,
     wrapper: ['unshare', '--mount', 'sh', '-c', SMALL_DISK, data],

@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../../app/box/network/ports.ts';
+import { until } from '../../../tools/waiting.ts';
 import { runAsService, type ServiceRun } from './children/system-service.ts';
 
 jest.setTimeout(240_000);
@@ -134,4 +135,28 @@ test('a read-only data folder exits with 78, and says so', async () => {
 
 test('an unknown option exits with 64, which the documented unit does not restart', async () => {
   expect((await start(['--prodution'])).exitCode).toBe(64);
+});
+
+test('production starts without its default backup folder, and uses none that another user has prepared', async () => {
+  const { port } = await findPorts({ port: 0 });
+  const parameters = ['--production', '--url', 'https://localhost:1', '--no-mail', '--port', String(port)];
+  const running = await start(parameters);
+  const monitor = async () => (await fetch(`http://127.0.0.1:${port}/__backups__`)).status;
+  const backups = `${data}-backups`;
+  expect(running.output()).toContain(`${backups} cannot be created (EACCES); create it for uid ${USER}`);
+  expect(await monitor()).toBe(503);
+
+  mkdirSync(backups);
+  chmodSync(backups, 0o777);
+  chownSync(backups, USER + 1, USER + 1);
+  await running.stop();
+  const restarted = await start(parameters);
+  expect(restarted.output()).toContain(`${backups} belongs to another user (uid ${USER + 1})`);
+  expect(await monitor()).toBe(503);
+
+  chownSync(backups, USER, USER);
+  await restarted.stop();
+  const repaired = await start(parameters);
+  await until('the first backup', () => repaired.output().includes('wrote and verified the backup'));
+  expect(await monitor()).toBe(200);
 });

@@ -62,7 +62,8 @@ const LOGIN = { origin: 'https://tides.example', username: 'ana', password: 'hig
       }`,
     );
     await network.start(['nginx', '-e', 'stderr', '-p', folder, '-c', 'nginx.conf'], { ready: /getrlimit/ });
-    const parameters = ['--url', url, '--port', String(port), ...options];
+    // A backup would run in a child process.
+    const parameters = ['--url', url, '--port', String(port), '--no-backups', ...options];
     return startPrivateBox(network, { dataFolder: join(folder, 'data'), parameters, caFile: certificateFile });
   }
 

@@ -66,7 +66,7 @@ function checkAccountsAreInSqlite(folder: string): void {
 
 /** Whether a box is running on the folder, but has not locked the SQLite accounts database. */
 function isRunningWithoutSqlite(folder: string): boolean {
-  // BOX_BACKUPS is set if a box with `--backups` has started this command. Such a box never uses Cassandra, but would
+  // BOX_BACKUPS is set if a box with nightly backups has started this command. Such a box never uses Cassandra, but would
   // seem to during the backup before a migration, when it has not yet locked the accounts database.
   if (process.env['BOX_BACKUPS']) return false;
   const isBoxRunning = isLocked(join(folder, 'box'));

@@ -16,7 +16,7 @@ export async function dismissNotices({ data, json }: DismissOptions, output: Out
   const folder = resolve(data);
   const history = await readHistory(folder).catch(ignoreMissing);
   if (history === undefined)
-    throw new Error(`no box has run with --backups on ${folder}: specify the data folder with --data`);
+    throw new Error(`no box has run with nightly backups on ${folder}: specify the data folder with --data`);
   const notices = listNotices(history, () => '').filter(({ canDismiss }) => canDismiss);
   const dismissed = notices.map(({ kind }) => kind);
   if (dismissed.length > 0) await updateHistory(folder, history, withNoticesDismissed);

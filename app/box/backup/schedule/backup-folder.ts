@@ -1,5 +1,5 @@
 /**
- * Adds verified backups to the folder of `--backups`, and deletes the expired ones. An archive stays in a hidden work
+ * Adds verified backups to the backup folder, and deletes the expired ones. An archive stays in a hidden work
  * folder until it has been verified, so every visible file is complete. The "history" is a file in the data folder that
  * lists the backups that this server has written. The folder needs neither Unix modes nor file locks, so NTFS and exFAT
  * work.
@@ -17,6 +17,7 @@ import { describeExposure } from '../archive/disk.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';
 import type { BackupManifest } from '../archive/manifest.ts';
 import type { ArchiveRequest } from './backup-process.ts';
+import { describeFailure } from './folder-refresher.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { type BackupHistory, type HistoryChange, openHistory, updateHistory, type WrittenBackup } from './history.ts';
 import { listBackups } from './list.ts';
@@ -27,6 +28,8 @@ import type { BackupList } from './status.ts';
 
 export interface BackupFolderOptions {
   readonly folder: string;
+  /** Set if the operator has not named the folder. It creates and checks the folder at every refresh. */
+  readonly provideDefault?: (() => Promise<void>) | undefined;
   readonly dataFolder: string;
   readonly retention: Retention;
   /** Creates and verifies an archive. */
@@ -68,7 +71,7 @@ interface ManagedFolder extends BackupFolder {
 
 /**
  * Opens the backup folder, and creates it on first use.
- * @throws a file system error if the folder is unusable and has never held a backup of this server
+ * @throws a file system error if a named folder is unusable, and has never held a backup of this server
  */
 export async function openBackupFolder(options: BackupFolderOptions): Promise<BackupFolder> {
   const { folder, dataFolder, log } = options;
@@ -76,15 +79,15 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
   const previousFolder = history.folder;
   const { prepare, ...backupFolder } = manageFolder(options, history);
 
-  if (previousFolder === folder) {
-    // The folder has held backups, so it is not created again: if it is missing, its disk is probably not mounted.
-    // That must fail the backups, but not the start of the server.
-    await prepare().catch((err: unknown) => log.error({ err }, `${folder} is unusable`));
-    return backupFolder;
-  }
-  if (previousFolder !== undefined) {
+  if (previousFolder !== undefined && previousFolder !== folder) {
     // The operator has switched folders. Errors are ignored, because the previous folder may no longer exist.
     await removeWorkFolders(previousFolder, workPrefixOf(history)).catch(() => undefined);
+  }
+  if (previousFolder === folder || options.provideDefault !== undefined) {
+    // A named folder that has held backups is not created again: if it is missing, its disk is probably not mounted.
+    // That must fail the backups, but not the start of the server. The same holds for any error of a default folder.
+    await prepare().catch((err: unknown) => log.error({ reason: describeFailure(err) }, `${folder} is unusable`));
+    return backupFolder;
   }
   await createFolder(folder);
   await prepare();
@@ -103,19 +106,32 @@ function manageFolder(options: BackupFolderOptions, initialHistory: BackupHistor
     history = await updateHistory(dataFolder, history, change);
   };
 
+  const checkAccess = () => access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
+
+  /** An unusable default folder has not stopped the start, so it must show in the status before a backup is due. */
+  const checkDefault = async () => {
+    try {
+      await options.provideDefault?.().then(checkAccess);
+    } catch (error) {
+      // No `cause`, which `describeFailure` would repeat.
+      throw new Error(`${describeFailure(error)}. To use another folder, set --backups (BOX_BACKUPS)`);
+    }
+  };
+
   const refresh = async () => {
     const names = new Set(await readdir(folder).catch(() => []));
     const candidates = history.backups.filter(({ name }) => names.has(name));
     const presentNames = await findUnchanged(folder, candidates);
     await saveHistory((current) => withPresence(current, folder, presentNames));
     fileNames = names;
+    await checkDefault();
   };
 
   const prepare = async () => {
     // `refresh` saves the history. A new history must be saved before any work folder exists, because the next start
     // recognizes this server's work folders by the history's `serverId`.
     await refresh();
-    await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
+    await checkAccess();
     await removeWorkFolders(folder, workPrefix);
   };
 

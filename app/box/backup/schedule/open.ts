@@ -2,14 +2,16 @@
 
 import { join } from 'node:path';
 import type { Log } from '../../../platform/log/log.ts';
-import { ConfigError } from '../../../platform/settings/config.ts';
+import { ConfigError, type Environment } from '../../../platform/settings/config.ts';
 import { readUptime } from '../../../platform/time/steady-clock.ts';
 import { trackFiles } from '../../../storage/sqlite/open-files.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../../data-folder/layout.ts';
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../../options/config.ts';
+import { makesBackups } from '../../options/mode.ts';
 import { operatorCommand } from '../../options/operator-command.ts';
 import { openBackupFolder } from './backup-folder.ts';
 import { writeVerifiedArchive } from './backup-process.ts';
+import { defaultBackupFolder } from './default-folder.ts';
 import { createScheduler, type StartingScheduler } from './scheduler.ts';
 
 const DEFAULT_DAYS = 7;
@@ -19,19 +21,23 @@ interface BackupsContext {
   readonly config: BoxConfig;
   /** The release directory. */
   readonly release: string;
+  readonly environment: Environment;
   readonly startedBy: string;
   readonly output: { readonly log: Log };
 }
 
 /**
  * @returns undefined if backups are off
- * @throws ConfigError or a file system error if the folder cannot be used
+ * @throws ConfigError or a file system error if a folder that the operator has named cannot be used
  */
 export async function openBackups(context: BackupsContext): Promise<StartingScheduler | undefined> {
-  const { config, release, startedBy, output } = context;
-  const { BOX_BACKUPS: path, BOX_DATA_FOLDER: dataFolder } = config;
-  if (path === undefined) return undefined;
-  if (leadsInto(path, dataFolder))
+  const { config, release, environment, startedBy, output } = context;
+  if (!makesBackups(config)) return undefined;
+  const dataFolder = config.BOX_DATA_FOLDER;
+  const defaultFolder = defaultBackupFolder(dataFolder, environment);
+  const isDefault = config.BOX_BACKUPS === undefined;
+  const path = config.BOX_BACKUPS ?? defaultFolder.path;
+  if (!isDefault && leadsInto(path, dataFolder))
     throw new ConfigError([`BOX_BACKUPS: ${path} leads into the data folder through a link; choose another folder`]);
   const { log } = output;
   let findLost = (): readonly string[] => [];
@@ -43,6 +49,7 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
   };
   const folder = await openBackupFolder({
     folder: path,
+    provideDefault: isDefault ? defaultFolder.provide : undefined,
     dataFolder,
     retention: { days: config.BOX_BACKUP_DAYS ?? DEFAULT_DAYS, weeks: config.BOX_BACKUP_WEEKS ?? DEFAULT_WEEKS },
     writeArchive: async (request) => {
@@ -54,6 +61,7 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
   });
   const scheduler = createScheduler({
     folder,
+    isDefault,
     omissions: listOmissions(config),
     log,
     formatCommand: (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters),

@@ -33,7 +33,7 @@ export interface StartingScheduler extends BackupScheduler {
   /**
    * Makes a backup, unless `migrations` is empty. If the box is shutting down, the promise never resolves, so that the
    * caller does not migrate.
-   * @throws DataFolderRefused if the backup fails
+   * @throws DataFolderRefused if the backup fails in a folder that the operator has named
    */
   backUpBefore(migrations: readonly string[]): Promise<void>;
   /**
@@ -47,6 +47,8 @@ export interface StartingScheduler extends BackupScheduler {
 
 interface SchedulerOptions {
   readonly folder: BackupFolder;
+  /** Whether the operator has named no folder. A failed backup then does not stop a migration. @default false */
+  readonly isDefault?: boolean;
   /** Warnings about data that the backups do not include, such as accounts in MySQL. */
   readonly omissions: readonly string[];
   readonly log: Log;
@@ -168,13 +170,17 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       log.info(`backing up before these migrations: ${pendingMigrations}`);
       await startOrJoinBackup(pendingMigrations);
       if (stopping.signal.aborted) return new Promise(() => undefined);
-      if (backupFailure !== undefined)
-        throw new DataFolderRefused(
-          `the schema was not migrated, because the backup before it failed: ${backupFailure.reason}. To migrate without a backup, start once without --backups`,
-        );
+      if (backupFailure === undefined) return;
+      if (options.isDefault) return log.warn('migrating without a backup, because the backup failed');
+      throw new DataFolderRefused(
+        `the schema was not migrated, because the backup before it failed: ${backupFailure.reason}. To migrate without a backup, start once with --no-backups instead of --backups`,
+      );
     },
     startSchedule: () => {
-      log.info(`the nightly backup runs at 0${NIGHTLY_HOUR}:00 in the time zone ${timeZone.nameAt(now())}`);
+      log.info(
+        { folder: folder.path },
+        `the nightly backup runs at 0${NIGHTLY_HOUR}:00 in the time zone ${timeZone.nameAt(now())}`,
+      );
       if (timeZone.warning !== undefined) log.warn(timeZone.warning);
       logNewNotices();
       if (!stopping.signal.aborted) pollTimer = setInterval(poll, intervalMs);

@@ -221,6 +221,17 @@ test('if the backup before a migration fails, the box exits with 75 and migrates
   expect(readdirSync(folder)).toEqual([]);
 });
 
+test('production backs up beside the data folder before a migration, and that folder restores', async () => {
+  unpack(fileOf(OLD_RELEASE, 'data.tar.gz'), root);
+  box = await startBox({
+    dataFolder,
+    parameters: [...PORTS, '--production', '--url', 'https://localhost:1', '--no-mail'],
+  });
+  const defaultFolder = join(root, 'data-backups');
+  expect(readdirSync(defaultFolder)).toEqual([expect.stringMatching(/-before-migration\.tar\.gz$/)]);
+  expect(await piclIdp(['restore', defaultFolder, '--data', join(root, 'restored')])).toMatchObject({ code: 0 });
+});
+
 test('exits with 78 for a folder that cannot be used', async () => {
   writeFileSync(join(root, 'file'), '');
   symlinkSync(dataFolder, join(root, 'link'));

@@ -26,7 +26,13 @@ async function open(folder: string, ...options: string[]) {
     parameters: ['--data', dataFolder, '--backups', folder, ...options],
     environment: {},
   });
-  return openBackups({ config, release: '', startedBy: '', output: { log: pino({ enabled: false }) } });
+  return openBackups({
+    config,
+    release: '',
+    environment: {},
+    startedBy: '',
+    output: { log: pino({ enabled: false }) },
+  });
 }
 
 beforeEach(() => {

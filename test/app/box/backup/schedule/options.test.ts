@@ -12,6 +12,10 @@ test.each([
   [['--backups', '/srv/backups', '--backup-days', '0'], 'a whole number from 1 to 365'],
   [['--backups', '/srv/backups', '--no-backups'], 'unset when --no-backups turns backups off'],
   [['--no-backups', '--backups', '/srv/backups'], 'unset when --no-backups turns backups off'],
+  [
+    ['--no-backups', '--backup-days', '3'],
+    '--backup-days: got "3", allowed: unset when --no-backups turns backups off',
+  ],
   [['--backups', ''], 'an absolute path'],
   [['--backups', '/srv/data'], 'a folder outside --data'],
   [['--backups', '/srv/data/..nightly'], 'a folder outside --data'],
