@@ -6,10 +6,13 @@ services:
       file: compose.yaml
       service: picl-idp
     # The two proxies are yours and the Caddy below.
-    command: >-
-      start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server} --proxies 2
-      ${OPTIONS:---no-mail --sign-up closed}
-    # Lets the server check its public URL without hairpin NAT. An IMAGE before 0.6.0 cannot sync without that route.
+    command:
+      - start
+      - --container
+      - --url=https://${DOMAIN:?set it to the DNS name of the server}
+      - --proxies=2
+      - --options=${OPTIONS:-}
+    # Lets the server check its public URL without hairpin NAT.
     extra_hosts:
       - "${DOMAIN}:${PROXY_ADDRESS:-host-gateway}"
 

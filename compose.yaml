@@ -4,9 +4,12 @@ services:
     # Set IMAGE to run a published image, which needs no clone.
     image: ${IMAGE:-localhost/picl-idp}
     build: .
-    command: >-
-      start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server}
-      ${OPTIONS:---no-mail --sign-up closed}
+    # A list, because Compose would cut a string at a shell operator in OPTIONS.
+    command:
+      - start
+      - --container
+      - --url=https://${DOMAIN:?set it to the DNS name of the server}
+      - --options=${OPTIONS:-}
     environment:
       # `backup -` copies the databases to this folder. In /tmp, the copy would count as the container's memory.
       TMPDIR: /data
@@ -18,7 +21,6 @@ services:
       TZ:
     volumes:
       - data:/data
-      # Used with `--backups /backups` in OPTIONS.
       - backups:/backups
     read_only: true
     tmpfs:
@@ -46,7 +48,7 @@ services:
       - "443:443"
     networks:
       default:
-        # Lets the server check its public URL without hairpin NAT. An IMAGE before 0.6.0 cannot sync without that route.
+        # Lets the server check its public URL without hairpin NAT.
         aliases: ["${DOMAIN}"]
     volumes:
       - ./Caddyfile:/etc/caddy/Caddyfile:ro

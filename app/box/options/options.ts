@@ -13,6 +13,7 @@ import { CONTAINER_OPTION, withContainerDefaults } from './container-defaults.ts
 import { OPTION_GROUPS, OTHER_OPTIONS_HEADING } from './option-groups.ts';
 import { BOX_OPTIONS, type BoxOption } from './option-table.ts';
 import { optional } from './optional.ts';
+import { LINE_PREFIX, splitOptionsLine } from './options-line.ts';
 import { describePastedTokenUrls } from './pasted-token-urls.ts';
 
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
@@ -89,21 +90,26 @@ export function optionsTakenByNpm({ parameters, environment }: StartRequest): re
 }
 
 function readRequest({ parameters, environment }: StartRequest, command: string): BoxConfig {
-  if (parameters.includes(CONTAINER_OPTION)) {
-    if (parameters.length === 1) return readBoxConfig(withContainerDefaults(environment));
-    throw new OptionsRefused(`${CONTAINER_OPTION}: takes no other options; set their BOX_* variables instead`);
-  }
-  if (usesEnvironmentVariables({ parameters, environment })) return readBoxConfig(environment);
+  const isContainer = parameters.includes(CONTAINER_OPTION);
+  if (usesEnvironmentVariables({ parameters, environment }))
+    return readBoxConfig(isContainer ? withContainerDefaults(environment) : environment);
   try {
-    const capacity = environment[CAPACITY_VARIABLE];
-    return readBoxConfig({
-      ...optional(CAPACITY_VARIABLE, capacity),
-      ...readOptions({ parameters, environment }, command),
-    });
+    const given = {
+      ...optional(CAPACITY_VARIABLE, environment[CAPACITY_VARIABLE]),
+      ...readOptions({ parameters: parameters.flatMap(expandOptionsLine), environment }, command),
+    };
+    return readBoxConfig(isContainer ? withContainerDefaults({ ...given, BOX_PRODUCTION: 'true' }) : given);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new OptionsRefused(error.faults.map(withOptionNames).join('\n'), { cause: error });
   }
+}
+
+function expandOptionsLine(parameter: string): readonly string[] {
+  if (!parameter.startsWith(LINE_PREFIX)) return [parameter];
+  const words = splitOptionsLine(parameter.slice(LINE_PREFIX.length));
+  if (words === undefined) throw new OptionsRefused('OPTIONS: a value starts with a quote, but does not end with it');
+  return words;
 }
 
 /**
@@ -111,7 +117,7 @@ function readRequest({ parameters, environment }: StartRequest, command: string)
  * an option, except for {@link CAPACITY_VARIABLE}.
  */
 export function usesEnvironmentVariables({ parameters, environment }: StartRequest): boolean {
-  if (parameters.includes(CONTAINER_OPTION)) return true;
+  if (parameters.includes(CONTAINER_OPTION)) return parameters.length === 1;
   return parameters.length === 0 && Object.keys(environment).some((name) => name.startsWith('BOX_'));
 }
 
@@ -141,7 +147,7 @@ function readOptions(request: StartRequest, name: string): Environment {
     .helpOption(true)
     .option(
       CONTAINER_OPTION,
-      'read the variables below, of which only BOX_URL is then required; defaults to production on 0.0.0.0, with no email',
+      `default to production on 0.0.0.0, with no email; only --url is then required, or BOX_URL without other options. ${LINE_PREFIX}LINE passes several options as one argument`,
     )
     .addHelpText('after', VARIABLES_HELP)
     .configureOutput({ outputError: (text, write) => write(redactArguments(text, parameters)) })

@@ -106,13 +106,20 @@ test('the Compose files need a domain and pass on .env, and compose.yaml has IPv
     NO_PROXY: 'example.org',
     TZ: 'Europe/Lisbon',
   };
-  const settings = { ...environment, DOMAIN, IMAGE: 'registry.example/idp:1', TRUSTED_PROXIES: '192.0.2.0/24 ::1/128' };
+  const OPTIONS = `--allow o'brien@example.org; <a> & "b c" --admin`;
+  const settings = {
+    ...environment,
+    DOMAIN,
+    OPTIONS,
+    IMAGE: 'registry.example/idp:1',
+    TRUSTED_PROXIES: '192.0.2.0/24 ::1/128',
+  };
   const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
   await host.writeFile(`${CLONE}/.env`, lines.join('\n'));
   for (const file of ['compose.yaml', 'compose.proxy.yaml', 'compose.single.yaml']) {
     const server = JSON.parse(await inClone(`docker compose -f ${file} config --format json`)).services['picl-idp'];
     expect(server).toMatchObject({ environment, image: 'registry.example/idp:1' });
-    expect(server.command.join(' ')).toMatch(/ --no-mail --sign-up closed$/);
+    expect(server.command.at(-1)).toBe(`--options=${OPTIONS}`);
   }
 
   // An IMAGE before 0.6.0 needs the ports 9002 and 8000.

@@ -572,9 +572,3 @@ test('BOX_PROCESSES contradicts BOX_SEPARATE_PROCESSES=false', () => {
     'BOX_SEPARATE_PROCESSES: got "false", allowed: true when BOX_PROCESSES is set',
   );
 });
-
-test('--container takes no other options', () => {
-  expect(optionErrors('--container', '--no-mail')).toEqual([
-    '--container: takes no other options; set their BOX_* variables instead',
-  ]);
-});
