@@ -97,7 +97,7 @@ test.each<Way>([
   expect(JSON.parse(await network.run([process.execPath, '--input-type=module', '-e', PROBE]))).toMatchObject(
     responses,
   );
-  const [, backupFolder] = /"folder":"([^"]+)".*the nightly backup runs/.exec(box.logs()) ?? [];
+  const [, backupFolder] = /the backups are kept in ([^"]+)/.exec(box.logs()) ?? [];
   expect(backupFolder).toBe(folder && join(root, folder));
   expect(box.logs()).toMatch(output);
 });

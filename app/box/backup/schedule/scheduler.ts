@@ -177,10 +177,8 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       );
     },
     startSchedule: () => {
-      log.info(
-        { folder: folder.path },
-        `the nightly backup runs at 0${NIGHTLY_HOUR}:00 in the time zone ${timeZone.nameAt(now())}`,
-      );
+      log.info(`the backups are kept in ${folder.path}`);
+      log.info(`the nightly backup runs at 0${NIGHTLY_HOUR}:00 in the time zone ${timeZone.nameAt(now())}`);
       if (timeZone.warning !== undefined) log.warn(timeZone.warning);
       logNewNotices();
       if (!stopping.signal.aborted) pollTimer = setInterval(poll, intervalMs);
