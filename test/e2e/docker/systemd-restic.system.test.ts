@@ -41,7 +41,7 @@ test('with systemd, the guide recovers a deleted account, and the restic recipe 
   await host.run('systemctl enable --now picl-idp');
   await becomesHealthy();
   await host.run(`${AS_SERVICE_USER} picl-idp accounts invite ana@example.org`);
-  await host.run(`${AS_SERVICE_USER} picl-idp backup backups/picl-idp-manual.tar.gz`);
+  await host.run(`${AS_SERVICE_USER} picl-idp backup data-backups/picl-idp-manual.tar.gz`);
   await scheduleResticCopy(host, 'systemd');
   const settings = await host.run(`cat ${UNIT} ${CADDYFILE}`);
 
