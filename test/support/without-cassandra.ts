@@ -78,6 +78,7 @@ const dbwriterSettings = (folder: string) => ({
   DBWRITER_MAIL_CONTENT_URL: 'https://accounts.example.org/pages',
   DBWRITER_MAIL_SYNC_URL: 'https://accounts.example.org/pages/connect',
   DBWRITER_SES_REGION: 'us-east-1',
+  DBWRITER_SIGN_UP: 'open',
   DBWRITER_LIMITS: 'true',
   DBWRITER_LOCKOUT: 'true',
   DBWRITER_RESEND_BLACKOUT_MS: '600000',

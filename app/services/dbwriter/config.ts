@@ -1,7 +1,7 @@
 /** The configuration schema of the dbwriter, the only service that writes to the account store. */
 
 import * as z from 'zod';
-import { allowlist, nonEmptySignUpSettings } from '../../domain/accounts/sign-up-policy.ts';
+import { allowlist } from '../../domain/accounts/sign-up-policy.ts';
 import { DAY_MS } from '../../platform/durations.ts';
 import { isLoopback } from '../../platform/http/addresses.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
@@ -125,7 +125,7 @@ export const DBWRITER_SETTINGS = z
       ),
     DBWRITER_SIGN_UP: oneOf('open', 'closed')
       .optional()
-      .describe('who may sign up; unset: open, or closed if there is an allowlist'),
+      .describe('who may sign up; unset: closed, except in development without an allowlist'),
     DBWRITER_SIGN_UP_ALLOW: allowlist.optional().describe('email addresses and domains that may sign up'),
     DBWRITER_LIMITS: flag.default(true).describe('enable rate limits'),
     DBWRITER_RATE_LIMIT_EXEMPT: addressRanges
@@ -212,6 +212,11 @@ function checkPublic(value: DbwriterConfig, reportIssue: ReportIssue): void {
  * @throws a single ConfigError that lists each invalid variable, its value and the allowed values.
  */
 export function readDbwriterConfig(environment: Environment): DbwriterConfig {
-  const validateEmpty = nonEmptySignUpSettings('DBWRITER_', environment);
-  return readConfig('DBWRITER_', DBWRITER_SETTINGS, environment, { validateEmpty });
+  return readConfig('DBWRITER_', DBWRITER_SETTINGS, environment);
+}
+
+/** @returns the addresses and domains that may sign up, or undefined if sign-up is open. */
+export function signUpAllowlistOf(config: DbwriterConfig): readonly string[] | undefined {
+  const policy = config.DBWRITER_SIGN_UP ?? (config.DBWRITER_ENVIRONMENT === 'development' ? 'open' : 'closed');
+  return config.DBWRITER_SIGN_UP_ALLOW ?? (policy === 'closed' ? [] : undefined);
 }

@@ -26,7 +26,7 @@ import { withTokenRevocation } from './assignments/token-revocation.ts';
 import { handleBounceMessage } from './bounces.ts';
 import type { CommandContext } from './commands/context.ts';
 import { createCommands } from './commands/create-commands.ts';
-import { type DbwriterConfig, readDbwriterConfig } from './config.ts';
+import { type DbwriterConfig, readDbwriterConfig, signUpAllowlistOf } from './config.ts';
 import { deliverToAssignments, deliverToTopic } from './events/deliveries.ts';
 import { startJournaling } from './events/journaling.ts';
 import { startEventRelay } from './events/relay.ts';
@@ -74,7 +74,7 @@ export async function startDbwriter({ log, environment }: ServiceContext): Promi
     keyring,
     limits,
     postMail: config.DBWRITER_MAIL_TRANSPORT === 'none' ? async () => undefined : queue.post,
-    signUpAllowlist: config.DBWRITER_SIGN_UP_ALLOW ?? (config.DBWRITER_SIGN_UP === 'closed' ? [] : undefined),
+    signUpAllowlist: signUpAllowlistOf(config),
     syncData,
     publicUrl: config.DBWRITER_PUBLIC_URL,
     development: config.DBWRITER_ENVIRONMENT === 'development',

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { ConfigError } from '../../../app/platform/settings/config.ts';
-import { readDbwriterConfig } from '../../../app/services/dbwriter/config.ts';
+import { readDbwriterConfig, signUpAllowlistOf } from '../../../app/services/dbwriter/config.ts';
 import { readKeysignerConfig } from '../../../app/services/keysigner/config.ts';
 import { readWebheadConfig } from '../../../app/services/webhead/config.ts';
 
@@ -39,6 +39,22 @@ function collectErrors(read: () => unknown): readonly string[] {
 }
 const dbwriterErrors = (changes: Record<string, string | undefined>) =>
   collectErrors(() => readDbwriterConfig({ ...DBWRITER, ...changes }));
+
+test.each([
+  [{}, []],
+  [{ DBWRITER_SIGN_UP: '', DBWRITER_SIGN_UP_ALLOW: '' }, []],
+  [{ DBWRITER_SIGN_UP_ALLOW: 'example.org' }, ['@example.org']],
+  [{ DBWRITER_SIGN_UP: 'open' }, undefined],
+  [{ DBWRITER_ENVIRONMENT: 'development' }, undefined],
+  [{ DBWRITER_ENVIRONMENT: 'development', DBWRITER_SIGN_UP: 'closed' }, []],
+])('a dbwriter with %j limits sign-up to %j', (changes, expected) => {
+  const production = {
+    DBWRITER_ENVIRONMENT: undefined,
+    DBWRITER_PUBLIC_URL: 'https://a.example',
+    DBWRITER_LIMITS: 'true',
+  };
+  expect(signUpAllowlistOf(readDbwriterConfig({ ...DBWRITER, ...production, ...changes }))).toEqual(expected);
+});
 
 describe("reading a role's configuration", () => {
   test('returns typed, frozen settings and ignores unrelated variables', () => {
