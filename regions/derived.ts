@@ -130,6 +130,10 @@ export function hasGenerators({ shape }: Environment): boolean {
   return 'twoRegions' in shape && shape.twoRegions.generators !== undefined;
 }
 
+export function isSignUpOpen({ signUp }: Environment): boolean {
+  return signUp === 'open';
+}
+
 /** Whether the environment asks for the probe, a synthetic user. */
 export function hasProbe({ shape }: Environment): boolean {
   return 'twoRegions' in shape && shape.twoRegions.probe === true;

@@ -18,6 +18,9 @@ export const dev = {
   publicZone: { id: 'Z0DEV6789ABCDEFGHIJK', name: 'dev.idp.example.org' },
   accountsName: 'accounts.dev.idp.example.org',
   tokensName: 'tokens.dev.idp.example.org',
+  // Only these addresses and domains, and invited users, can sign up.
+  signUp: 'closed',
+  signUpAllow: ['example.org'],
   mail: { via: 'ses', sender: 'accounts@dev.idp.example.org' },
   operatorsMailbox: 'operators@example.org',
   budgetDollarsAMonth: 30,

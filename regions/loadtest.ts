@@ -51,6 +51,8 @@ export const loadtest = {
   publicZone: { id: 'Z0LOAD789ABCDEFGHIJK', name: 'loadtest.idp.example.org' },
   accountsName: 'accounts.loadtest.idp.example.org',
   tokensName: 'tokens.loadtest.idp.example.org',
+  // The load test signs up users. Strangers cannot verify an account, because the sink delivers no email.
+  signUp: 'open',
   mail: { via: 'sink' },
   operatorsMailbox: 'operators@example.org',
   budgetDollarsAMonth: 400,

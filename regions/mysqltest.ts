@@ -32,6 +32,8 @@ export const mysqltest = {
   publicZone: { id: 'Z0MYSQL89ABCDEFGHIJK', name: 'mysqltest.idp.example.org' },
   accountsName: 'accounts.mysqltest.idp.example.org',
   tokensName: 'tokens.mysqltest.idp.example.org',
+  // The load test signs up users. Strangers cannot verify an account, because the sink delivers no email.
+  signUp: 'open',
   mail: { via: 'sink' },
   operatorsMailbox: 'operators@example.org',
   budgetDollarsAMonth: 400,

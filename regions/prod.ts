@@ -50,6 +50,9 @@ export const prod = {
   publicZone: { id: 'Z0PROD789ABCDEFGHIJK', name: 'idp.example.org' },
   accountsName: 'accounts.idp.example.org',
   tokensName: 'tokens.idp.example.org',
+  // Only these addresses and domains, and invited users, can sign up. A public service uses 'open' and no list.
+  signUp: 'closed',
+  signUpAllow: ['example.org'],
   mail: { via: 'ses', sender: 'accounts@idp.example.org' },
   operatorsMailbox: 'operators@example.org',
   // Without Sync storage, which has its own allowance. See "What it costs" in docs/aws.md.

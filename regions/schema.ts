@@ -142,14 +142,17 @@ export const environmentSchema = z.strictObject({
     z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()], { error: 'an IP address or a CIDR range' }),
     { min: 1, max: 32, allowed: 'from 1 to 32 ranges' },
   ).optional(),
-  /** Who may sign up. Invitations work in either case. @default open, or closed if `signUpAllow` is set */
+  /** Who may sign up: anyone, or only invited users and those in `signUpAllow`. @default closed */
   signUp: z.enum(['open', 'closed'], { error: 'open or closed' }).optional(),
   /** Email addresses and domains that may sign up. The list must fit in the 16 KB of EC2 user data. */
-  signUpAllow: listOf(stringMatching('an email address or a domain', /^([\w.+-]{0,64}@)?[a-z0-9-]+(\.[a-z0-9-]+)+$/i), {
-    min: 1,
-    max: 64,
-    allowed: 'from 1 to 64 addresses or domains',
-  }).optional(),
+  signUpAllow: listOf(
+    stringMatching('an email address or a domain', /^([\w.%+-]{0,64}@)?[a-z0-9-]+(\.[a-z0-9-]+)+$/i),
+    {
+      min: 1,
+      max: 64,
+      allowed: 'from 1 to 64 addresses or domains',
+    },
+  ).optional(),
   /** How email is sent. */
   mail: z.discriminatedUnion(
     'via',

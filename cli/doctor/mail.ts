@@ -4,7 +4,7 @@
  */
 
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { servingRegions } from '../../regions/derived.ts';
+import { isSignUpOpen, servingRegions } from '../../regions/derived.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 const GUIDE = 'docs/aws.md#staying-in-the-ses-sandbox';
@@ -25,9 +25,8 @@ export const mailCheck: Check = {
             SendQuota: quota,
           } = account;
           const subject = findingSubject(region);
-          const isOpen = (environment.signUp ?? (environment.signUpAllow ? 'closed' : 'open')) === 'open';
           const request = `request production access in ${region}: SES console, Account dashboard, or aws sesv2 put-account-details`;
-          if (hasProductionAccess !== true && isOpen) {
+          if (hasProductionAccess !== true && isSignUpOpen(environment)) {
             const detail = 'the account is in the SES sandbox, so users would receive no email';
             const remedy = `${request}. Or close sign-up, and stay in the sandbox (${GUIDE})`;
             return { subject, verdict: 'fault', detail, remedy };

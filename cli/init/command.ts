@@ -21,7 +21,7 @@ export function initCommand(): Command {
     .option('--sync', 'include Sync storage (default)')
     .option('--no-sync', 'leave Sync storage out of a clustered environment')
     .option('--regions <regions...>', 'the primary region first; with Cassandra, a third is the witness')
-    .option('--mailbox <address>', 'the email address for alarms and budget notifications')
+    .option('--mailbox <address>', 'the email address for alarms and budget notifications, which may also sign up')
     .option('--operator-roles <roles...>', 'the IAM roles of operators, which may read secrets (default: your role)')
     .option('--deployer-roles <roles...>', 'other IAM roles that deploy, for example in CI')
     .option('--yes', 'ask no questions, and use the defaults')

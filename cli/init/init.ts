@@ -59,7 +59,7 @@ export async function init(options: InitOptions, output: Output): Promise<void> 
     ...notes,
     `${name} costs about ${dollars(cost.dollarsAMonth)} a month at ${PRICES_REGION} prices, with ${cost.users.toLocaleString('en-US')} users${audience.users ? '' : ' as an example'}. Its budget is ${dollars(budget)}.`,
     tradeOffs,
-    `Anyone can sign up at https://${environment.accountsName}/pages/ unless you change signUp.`,
+    `Only ${answers.mailbox} can sign up at https://${environment.accountsName}/pages/. Add other users to signUpAllow, or invite them after the deploy: npx picl-idp accounts invite ADDRESS --environment ${name}`,
     '\nRead the file, then run:',
     ...next.map((command) => `  ${command}`),
   ];

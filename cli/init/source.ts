@@ -7,7 +7,8 @@ export const LINE_WIDTH = 120;
 /** The comment above a field, by its path. */
 const COMMENTS: Readonly<Record<string, string>> = {
   regions: "The first region is the primary. Once deployed, never change a network, or a zone's id or slot.",
-  signUp: "Anyone can sign up. To prevent that, use 'closed' and send invitations, or replace this with `signUpAllow`.",
+  signUp: "To let anyone sign up, use 'open' and remove `signUpAllow`.",
+  signUpAllow: 'The addresses and domains that may sign up. Other users need `npx picl-idp accounts invite`.',
   operatorsMailbox: 'Receives alarms and budget notifications.',
   budgetDollarsAMonth: 'AWS sends an email at 80% of the budget. `npx picl-idp cost` shows the estimate.',
   imagesAccount: "The account that bakes the project's AMIs, and shares them with this one.",

@@ -30,6 +30,8 @@ export interface SettingChange extends Setting {
 }
 
 const CERTIFICATES_INVALID = 'this invalidates every certificate, since the new key was never published';
+const SIGN_UP_CLOSES =
+  "this closes sign-up: new users need an invitation or an entry in signUpAllow. Existing accounts keep working. To keep it open, set signUp: 'open'";
 const BACKEND_DEFAULT = 'memory';
 
 /** Compares an instance group's settings before and after. */
@@ -83,8 +85,9 @@ export function settingChanges(
   return changes.toSorted((left, right) => Number(right.warning !== undefined) - Number(left.warning !== undefined));
 }
 
-/** Warns if certificates would be signed with a key that was not published in advance. */
+/** Warns if sign-up closes, or if certificates would be signed with a key that was not published in advance. */
 function warningOf({ setting, from, to }: Setting): string | undefined {
+  if (setting === 'BOX_SIGN_UP' || setting === 'DBWRITER_SIGN_UP') return to === 'closed' ? SIGN_UP_CLOSES : undefined;
   if (setting === 'KEYSIGNER_BACKEND')
     return (from ?? BACKEND_DEFAULT) === (to ?? BACKEND_DEFAULT) ? undefined : CERTIFICATES_INVALID;
   if (setting !== 'KEYSIGNER_KMS_KEY_IDS' || from === undefined || to === undefined) return undefined;

@@ -1,6 +1,6 @@
 /** Builds the settings (environment variables) that several services share. `role` is a service's variable prefix. */
 
-import { hasGenerators } from '../../regions/derived.ts';
+import { hasGenerators, isSignUpOpen } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { Settings } from '../machine/user-data.ts';
 import { secretReference } from '../names.ts';
@@ -21,10 +21,13 @@ export function clientSettings(setting: string, { oauthClients }: Environment): 
   return oauthClients === undefined ? {} : { [setting]: JSON.stringify(oauthClients) };
 }
 
-/** The sign-up policy as settings. Open sign-up needs none, so it also works with the AMIs of older releases. */
-export function signUpSettings(role: 'BOX' | 'DBWRITER', { signUp, signUpAllow }: Environment): Record<string, string> {
-  if (signUpAllow === undefined) return signUp === 'closed' ? { [`${role}_SIGN_UP`]: signUp } : {};
-  return { [`${role}_SIGN_UP`]: signUp ?? 'closed', [`${role}_SIGN_UP_ALLOW`]: signUpAllow.join(',') };
+/** The sign-up policy as settings. It is always stated, because releases differ in their default. */
+export function signUpSettings(role: 'BOX' | 'DBWRITER', environment: Environment): Record<string, string> {
+  const { signUpAllow } = environment;
+  return {
+    [`${role}_SIGN_UP`]: isSignUpOpen(environment) ? 'open' : 'closed',
+    ...(signUpAllow && { [`${role}_SIGN_UP_ALLOW`]: signUpAllow.join(',') }),
+  };
 }
 
 /** The IP ranges that are exempt from rate limits, as a setting. Empty if there are none. */

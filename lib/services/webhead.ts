@@ -5,7 +5,7 @@
 
 import { readWebheadConfig } from '../../app/services/webhead/config.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
-import { twoRegionsOf } from '../../regions/derived.ts';
+import { isSignUpOpen, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { checkedSettings } from '../machine/user-data.ts';
@@ -35,7 +35,7 @@ export function webheadPlan(
     WEBHEAD_TOKENS_URL: tokensUrl(environment),
     ...clientSettings('WEBHEAD_OAUTH_CLIENTS', environment),
     ...exemptSettings('WEBHEAD_RATE_LIMIT_EXEMPT', environment),
-    ...(environment.signUp === 'closed' && environment.signUpAllow === undefined && { WEBHEAD_SIGN_UP_FORM: false }),
+    ...(!isSignUpOpen(environment) && environment.signUpAllow === undefined && { WEBHEAD_SIGN_UP_FORM: false }),
     WEBHEAD_PAGES_FOLDER: '/opt/picl-idp/release/pages',
     ...storeSettings('webhead', { environment, region, mysql }),
     WEBHEAD_DBWRITER_URL: `https://${internalName(environment, 'dbwriter')}`,

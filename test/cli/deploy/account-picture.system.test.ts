@@ -73,7 +73,7 @@ test('an environment that is up to date is smoke-tested, and no other region is 
 
 test('going back to an older commit needs --allow-older, also with a record of version 0.4.0', async () => {
   const older = git(project.root, 'rev-parse', 'HEAD');
-  change("images: 'built',", "images: 'built', signUp: 'closed',");
+  change("signUpAllow: ['example.org']", "signUpAllow: ['example.com']");
   project.commit();
   const newer = git(project.root, 'rev-parse', 'HEAD');
   const { result, plan } = await project.deploy(['--yes']);

@@ -103,9 +103,9 @@ test('the SES sandbox fails with open sign-up, and only warns with closed sign-u
   respond('ses:GetAccount', { ProductionAccessEnabled: false, SendingEnabled: true });
   const verdictWith = async (fields: object) =>
     (await run(mailCheck, [], { environment: { ...PROD, ...fields } }))[0]?.verdict;
-  expect(await verdictWith({})).toBe('fault');
+  expect(await verdictWith({ signUp: 'open' })).toBe('fault');
   expect(await verdictWith({ signUp: 'closed' })).toBe('warning');
-  expect(await verdictWith({ signUpAllow: ['ana@example.org'] })).toBe('warning');
+  expect(await verdictWith({ signUp: undefined })).toBe('warning');
 });
 
 test('alarms that reach nobody fail, and --fix subscribes again', async () => {

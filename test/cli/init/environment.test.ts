@@ -20,6 +20,10 @@ test.each([BOX, ...CLUSTERS])('$size, $store, Sync $sync, in $regions: satisfies
   expect(environmentFaults([buildEnvironment(answersFor(one), [])])).toEqual([]),
 );
 
+test.each([BOX, ...CLUSTERS.slice(0, 1)])('$size: only the operator can sign up', (one) =>
+  expect(buildEnvironment(answersFor(one), [])).toMatchObject({ signUp: 'closed', signUpAllow: ['ops@example.com'] }),
+);
+
 test('each serving region gets a storage node', () => {
   const counts = CLUSTERS.filter(({ sync }) => sync).map(
     (one) => `${one.size} ${syncNodesOf(buildEnvironment(answersFor(one), [])).length}`,

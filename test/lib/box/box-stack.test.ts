@@ -44,6 +44,8 @@ test('the box runs in production mode on the configured domains and sends email 
     BOX_TOKEN_PORT: 9002,
     BOX_STORAGE_PORT: 8000,
     BOX_MAIL_PORT: 0,
+    BOX_SIGN_UP: 'closed',
+    BOX_SIGN_UP_ALLOW: ['@example.org'],
     BOX_DATA_FOLDER: '/var/lib/picl-idp/box',
     BOX_MAIL_SENDER: 'accounts@dev.idp.example.org',
     BOX_SES_REGION: 'us-east-1',

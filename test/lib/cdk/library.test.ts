@@ -72,7 +72,14 @@ test('a box needs six fields, and gets the templates of its complete definition'
   const short = { name, account, publicZone, operatorsMailbox, shape, regions: [{ name: 'us-east-1', zones: [zone] }] };
   // A deployed network would be replaced if this address range or slot ever changed.
   const regions = [{ name: 'us-east-1', cidr: '10.144.0.0/16', zones: [{ ...zone, slot: 3 }], ringNodes: [] }];
-  const complete = { ...dev, regions, keepsData: true, budgetDollarsAMonth: 50 };
+  const complete = {
+    ...dev,
+    signUp: 'closed' as const,
+    signUpAllow: undefined,
+    regions,
+    keepsData: true,
+    budgetDollarsAMonth: 50,
+  };
   const shortApp = newApp();
   const completeApp = newApp();
   addIdentityService(shortApp, { environments: [short] });

@@ -9,7 +9,7 @@ import { keysignerPlan } from '../../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../../lib/services/tokenserver.ts';
 import { webheadPlan } from '../../../lib/services/webhead.ts';
 import { twoRegionsOf } from '../../../regions/derived.ts';
-import type { Environment } from '../../../regions/schema.ts';
+import { type Environment, environmentSchema } from '../../../regions/schema.ts';
 import { DEV, LOADTEST, PROD, regionOf } from '../../support/construct-stack.ts';
 
 const EAST = regionOf(PROD, 0);
@@ -253,10 +253,19 @@ describe('user data', () => {
     expect(textSettings({ A: 1, B: true, C: 'c' })).toEqual({ A: '1', B: 'true', C: 'c' }));
 });
 
-test('the sign-up policy reaches the dbwriters', () => {
-  const settingsWith = (policy: Partial<typeof PROD>) => dbwriterPlan({ ...PROD, ...policy }, EAST).settings;
-  expect(settingsWith({ signUp: 'open' })).toEqual(settingsWith({}));
-  expect(settingsWith({ signUp: 'closed' })).toMatchObject({ DBWRITER_SIGN_UP: 'closed' });
-  expect(settingsWith({ signUpAllow: ['example.org'] })).toMatchObject({ DBWRITER_SIGN_UP_ALLOW: 'example.org' });
-  expect(() => settingsWith({ signUp: 'open', signUpAllow: ['example.org'] })).toThrow('allowed: closed');
+test.each([
+  [{}, 'closed', undefined, 'false'],
+  [{ signUp: 'closed' }, 'closed', undefined, 'false'],
+  [{ signUpAllow: ['example.org', 'a%b@example.com'] }, 'closed', 'example.org,a%b@example.com', 'true'],
+  [{ signUp: 'open' }, 'open', undefined, 'true'],
+])('with %j, the dbwriters are told that sign-up is %s', (fields, policy, allowed, hasForm) => {
+  const environment = environmentSchema.parse({ ...PROD, signUp: undefined, ...fields });
+  const { settings } = dbwriterPlan(environment, EAST);
+  expect([settings['DBWRITER_SIGN_UP'], settings['DBWRITER_SIGN_UP_ALLOW']]).toEqual([policy, allowed]);
+  expect(webheadPlan(environment, EAST).settings['WEBHEAD_SIGN_UP_FORM'] ?? 'true').toBe(hasForm);
 });
+
+test('open sign-up cannot have an allowlist', () =>
+  expect(() => dbwriterPlan({ ...PROD, signUp: 'open', signUpAllow: ['example.org'] }, EAST)).toThrow(
+    'allowed: closed',
+  ));

@@ -12,7 +12,7 @@ import { parseDuration, parseFaults } from '../../../tools/loadtest/options.ts';
 import { planSteps, readMix } from '../../../tools/loadtest/profiles.ts';
 import { runLoadTest } from '../../../tools/loadtest/run.ts';
 import { chooseTarget } from '../../../tools/loadtest/targets/choose.ts';
-import { checkDeletionWindow } from '../../../tools/loadtest/targets/environment.ts';
+import { checkDeletionWindow, environmentTarget } from '../../../tools/loadtest/targets/environment.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -118,6 +118,11 @@ describe('targets', () => {
     ['prod', 'prod keeps data'],
     ['bx', 'got "bx", allowed: box, rehearsal'],
   ])('%s is refused', (name, message) => expect(choose(name)).rejects.toThrow(message));
+
+  test('an environment with closed sign-up is refused', () =>
+    expect(() => environmentTarget({ ...fixtureEnvironment('loadtest'), signUp: undefined })).toThrow(
+      "set signUp: 'open' in loadtest",
+    ));
 
   test.each([
     ['box', '10s:cut', 'box cannot inject cut'],

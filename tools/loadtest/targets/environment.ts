@@ -11,7 +11,14 @@ import { findDeletionConflict } from '../../../lib/lifetime/deletion-passes.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
 import { INBOX_PORT } from '../../../lib/ports.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
-import { primaryRegion, servingRegions, syncNodesOf, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
+import {
+  isSignUpOpen,
+  primaryRegion,
+  servingRegions,
+  syncNodesOf,
+  twoRegionsOf,
+  witnessRegion,
+} from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { eventually } from '../../waiting.ts';
 import type { FaultName } from '../faults.ts';
@@ -51,7 +58,7 @@ interface Rehearsal {
   readonly measureCpu: MeasureCpu;
 }
 
-/** @throws Error for an environment that keeps data or has no generators */
+/** @throws Error for an environment that keeps data, has no generators, or has closed sign-up */
 export function environmentTarget(environment: Environment, rehearsal?: Rehearsal): Target {
   const { name, keepsData, shape } = environment;
   if (keepsData) throw new Error(`--target: ${name} keeps data, and a load test fills its target with test accounts`);
@@ -59,6 +66,8 @@ export function environmentTarget(environment: Environment, rehearsal?: Rehearsa
     throw new Error(
       `--target: ${name} has no generators; load it from this host with --target ${accountsUrl(environment)}`,
     );
+  if (!isSignUpOpen(environment))
+    throw new Error(`--target: a load test signs up users, so set signUp: 'open' in ${name}, and deploy it`);
   const regionCount = servingRegions(environment).length;
   const isRehearsal = rehearsal !== undefined;
   return {
