@@ -246,6 +246,8 @@ export const oneMachine = z.strictObject({
    * @default - a new box admits 100 users, and an existing one keeps its capacity
    */
   users: integerBetween(1, 1_000_000).optional(),
+  /** Days for which users can restore a deleted or overwritten password. 0 turns the history off, and erases it. @default 30 */
+  passwordHistoryDays: integerBetween(0, 365).optional(),
 });
 
 export type TwoRegions = z.infer<typeof twoRegions>;

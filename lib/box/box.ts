@@ -27,6 +27,7 @@ const DATA_FOLDER = `${MOUNT_POINT}/box`;
 const ACCOUNTS_PORT = 9000;
 const TOKENS_PORT = 9002;
 const STORAGE_PORT = 8000;
+const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
 
 export interface BoxProps {
   readonly environment: Environment;
@@ -85,8 +86,8 @@ export class Box extends Construct {
       instanceType: size.instanceType,
       securityGroups: [securityGroup],
       settings: boxSettings(environment, region, size),
-      // Releases without this setting always use separate processes.
-      onlyWhereKnown: ['BOX_SEPARATE_PROCESSES'],
+      // A release without one of these settings also lacks its feature.
+      onlyWhereKnown: ['BOX_NIGHTLY_BACKUPS', 'BOX_PASSWORD_HISTORY_DAYS'],
       otherFiles: [{ name: 'caddy', settings: caddySettings(environment) }, ...maintenance.files],
       timers: maintenance.timers,
       statements: [...sendsMail(environment, region), ...maintenance.statements],
@@ -112,12 +113,16 @@ export class Box extends Construct {
 }
 
 /** @throws ConfigError that lists every invalid box setting. */
-function boxSettings(environment: Environment, region: Region, { users }: OneMachine): Settings {
+function boxSettings(environment: Environment, region: Region, size: OneMachine): Settings {
   const { mail } = environment;
+  const { users, passwordHistoryDays = DEFAULT_PASSWORD_HISTORY_DAYS } = size;
   return checkedSettings(readBoxConfig, {
     BOX_PRODUCTION: true,
-    // The instance has the memory for them, and they use all of its cores.
-    BOX_SEPARATE_PROCESSES: true,
+    // Each service gets a process of its own. Pairing needs a single webhead, and password hashes still use every core.
+    BOX_PROCESSES: 1,
+    // The instance's own job backs up to S3. Local backups would fill the data volume, or be lost with the root volume.
+    BOX_NIGHTLY_BACKUPS: false,
+    BOX_PASSWORD_HISTORY_DAYS: passwordHistoryDays,
     BOX_PUBLIC_URL: accountsUrl(environment),
     BOX_PORT: ACCOUNTS_PORT,
     BOX_MAIL_PORT: 0,

@@ -84,14 +84,13 @@ describe('a box with a recorded image', () => {
     return readTopology(stacks).machines[0]?.userData.files['box'] ?? {};
   };
 
-  test('of the current release is set to use separate processes', () =>
-    expect(boxSettingsFor(RELEASE_OF_SOURCES)).toMatchObject({ BOX_SEPARATE_PROCESSES: 'true' }));
+  test('of the current release makes no local backups', () =>
+    expect(boxSettingsFor(RELEASE_OF_SOURCES)).toMatchObject({ BOX_NIGHTLY_BACKUPS: 'false' }));
 
-  test('of release 0.5.0, which always uses them, gets only settings that it knows', () => {
+  test('of release 0.5.0 gets only settings that it knows', () => {
     const release = readsOf('107c95a');
     const settings = boxSettingsFor(release);
     expect(settings).toMatchObject({ BOX_PRODUCTION: 'true' });
-    expect(settings).not.toHaveProperty('BOX_SEPARATE_PROCESSES');
     const known = release.settings['box'] ?? {};
     expect(Object.keys(settings).filter((name) => !(name in known))).toEqual(['AWS_REGION']);
   });

@@ -37,7 +37,9 @@ test('the box runs in production mode on the configured domains and sends email 
   expect(readBoxConfig(fileOf('box'))).toEqual({
     mode: 'production',
     BOX_PRODUCTION: true,
-    BOX_SEPARATE_PROCESSES: true,
+    BOX_PROCESSES: 1,
+    BOX_NIGHTLY_BACKUPS: false,
+    BOX_PASSWORD_HISTORY_DAYS: 30,
     BOX_PUBLIC_URL: 'https://accounts.dev.idp.example.org',
     BOX_PORT: 9000,
     BOX_TOKEN_URL: 'https://tokens.dev.idp.example.org',
@@ -53,13 +55,13 @@ test('the box runs in production mode on the configured domains and sends email 
   });
 });
 
-test('the number of users becomes the capacity of the storage node', () => {
-  const { resource } = onlyResource(
-    'AWS::EC2::LaunchTemplate',
-    stacksAfter({ 'dev.shape.oneMachine.users': 500 }, 'dev'),
-  );
+test.each([
+  [{ 'dev.shape.oneMachine.users': 500 }, { BOX_STORAGE_CAPACITY: '500' }],
+  [{ 'dev.shape.oneMachine.passwordHistoryDays': 0 }, { BOX_PASSWORD_HISTORY_DAYS: '0' }],
+])('%j becomes %j', (changes, settings) => {
+  const { resource } = onlyResource('AWS::EC2::LaunchTemplate', stacksAfter(changes, 'dev'));
   const script = extractScript(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']);
-  expect(readUserData(script ?? '').files['box']).toMatchObject({ BOX_STORAGE_CAPACITY: '500' });
+  expect(readUserData(script ?? '').files['box']).toMatchObject(settings);
 });
 
 test("the data directory is the unit's state directory on the data volume", () => {
