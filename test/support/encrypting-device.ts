@@ -1,7 +1,7 @@
 /** A Sync client that stores real encrypted logins. It shares no encryption code with the pages. */
 
+import assert from 'node:assert/strict';
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
-import { expect } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
@@ -15,13 +15,18 @@ export type Cleartext = { readonly id: string } & Readonly<Record<string, unknow
 type Stored = { readonly id: string; readonly payload: string };
 export type EncryptingDevice = Awaited<ReturnType<typeof createEncryptingDevice>>;
 
-/** Creates an account, and sets up its storage as a first sync does. */
+/**
+ * Creates an account, and sets up its storage as a first sync does.
+ * @param readCode returns the emailed verification code, which a production server requires
+ */
 export async function createEncryptingDevice(
   { accountsUrl, tokensUrl }: { readonly accountsUrl: string; readonly tokensUrl: string },
   user: { readonly email: string; readonly password: string },
+  readCode?: () => Promise<string>,
 ) {
   const client = createAccountsClient({ url: accountsUrl });
-  const session = await client.createAccount({ ...user, preVerified: true, keys: true });
+  const session = await client.createAccount({ ...user, ...(!readCode && { preVerified: true }), keys: true });
+  if (readCode) await client.verifyEmail({ uid: session.uid, code: await readCode() });
   const { sessionToken, keyFetchToken = '', unwrapBkey } = session;
   const { kB } = await client.fetchKeys({ keyFetchToken, unwrapBkey });
   const keysChangedAt = (await client.scopedKeyData(sessionToken, GRANT))[SYNC_SCOPE]?.keyRotationTimestamp ?? 0;
@@ -33,7 +38,7 @@ export async function createEncryptingDevice(
   const call = async (method: string, path: string, value?: object) => {
     const request = value && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(value) };
     const { status, body } = await callStorageNode(token, { method, path, ...request });
-    expect([200, 202]).toContain(status);
+    assert.ok([200, 202].includes(status), `${method} ${path} returned ${status}`);
     return body;
   };
   /** Without engines, this takes the lease of a first sync. */

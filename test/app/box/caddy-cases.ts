@@ -21,24 +21,28 @@ const SETUP_SCRIPT = 'ip link set lo up && mount --bind "$1/hosts" /etc/hosts &&
 const clientOf = ({ headers }: UpstreamRequest) =>
   requestContext({ headers, socket: { remoteAddress: '127.0.0.1' } } as unknown as FastifyRequest, 1).clientAddress;
 
+/** Runs a program where the names of the fixture `dev` are on loopback, the only network. @returns the JSON that it prints */
+export async function observeInNamespaces(
+  program: string,
+  folder: string,
+  variables: NodeJS.ProcessEnv,
+): Promise<unknown> {
+  writeFileSync(
+    join(folder, 'hosts'),
+    '127.0.0.1 accounts.dev.idp.example.org tokens.dev.idp.example.org ca.example.org\n',
+  );
+  const command = ['sh', '-c', SETUP_SCRIPT, 'sh', folder, process.execPath, program];
+  const env = { ...variables, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' };
+  const { stdout } = await run('unshare', [...AS_ROOT, ...NAMESPACE_FLAGS, ...command], { env });
+  return JSON.parse(stdout);
+}
+
 /** @param variables for the processes that start `caddy`. Their PATH selects the build. */
 export function caddyCases(variables: NodeJS.ProcessEnv): void {
   const folder = tempDir();
   let seen: Observations;
   beforeAll(async () => {
-    writeFileSync(
-      join(folder, 'hosts'),
-      '127.0.0.1 accounts.dev.idp.example.org tokens.dev.idp.example.org ca.example.org\n',
-    );
-    const child = [process.execPath, 'test/app/box/children/behind-caddy.ts'];
-    const { stdout } = await run(
-      'unshare',
-      [...AS_ROOT, ...NAMESPACE_FLAGS, 'sh', '-c', SETUP_SCRIPT, 'sh', folder, ...child],
-      {
-        env: { ...variables, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' },
-      },
-    );
-    seen = JSON.parse(stdout) as Observations;
+    seen = (await observeInNamespaces('test/app/box/children/behind-caddy.ts', folder, variables)) as Observations;
   }, OBSERVE_TIMEOUT_MS);
 
   test('Caddy obtains a certificate through ACME and serves with it', () => {
