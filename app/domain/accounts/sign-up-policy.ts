@@ -41,16 +41,3 @@ export function maySignUp(email: string, allowed: readonly string[] | undefined)
   const isRouted = /[%!]/.test(address);
   return allowed.includes(address) || (!isRouted && allowed.includes(address.slice(address.indexOf('@'))));
 }
-
-/**
- * Returns the sign-up settings that must not be empty. If both were treated as unset, an undefined shell variable would
- * open the server to anyone. Once one of them has a value, the other may be empty.
- * @param prefix for example `DBWRITER_`
- */
-export function nonEmptySignUpSettings(
-  prefix: string,
-  environment: Readonly<Record<string, string | undefined>>,
-): readonly string[] {
-  const names = [`${prefix}SIGN_UP`, `${prefix}SIGN_UP_ALLOW`];
-  return names.some((name) => environment[name]) ? [] : names;
-}

@@ -30,8 +30,6 @@ const RESTRICTING_NAME =
 interface ReadOptions {
   /** The right name for each wrong one that operators are likely to guess. */
   readonly suggestions?: Readonly<Record<string, string>>;
-  /** Variables whose empty value is passed to the schema, which can reject it, instead of counting as unset. */
-  readonly validateEmpty?: readonly string[];
 }
 
 /**
@@ -44,16 +42,12 @@ export function readConfig<Settings extends z.ZodType>(
   prefix: string,
   settings: Settings,
   environment: Environment,
-  { suggestions = {}, validateEmpty = [] }: ReadOptions = {},
+  { suggestions = {} }: ReadOptions = {},
 ): Readonly<z.infer<Settings>> {
   const knownNames = settingNames(settings);
   warnOfEmptyRestrictions(knownNames, environment);
 
-  const isSet = (name: string) => {
-    const value = environment[name];
-    return value === '' ? validateEmpty.includes(name) : value !== undefined;
-  };
-  const givenNames = Object.keys(environment).filter((name) => name.startsWith(prefix) && isSet(name));
+  const givenNames = Object.keys(environment).filter((name) => name.startsWith(prefix) && environment[name]);
   const givenKnownNames = givenNames.filter((name) => knownNames.includes(name));
   const unknownNames = givenNames.filter((name) => !knownNames.includes(name));
 
