@@ -3,8 +3,8 @@
 import { createAccountsClient } from '../../app/client/client.ts';
 import { createAssertionKey, signClaims } from '../../app/domain/browserid/assertion-maker.ts';
 
-/** Sets a password and signs in. @returns a storage token */
-export async function acceptInvitation(link: string, { url, tokensUrl }: { url: string; tokensUrl: string }) {
+/** Sets a password. @returns the user's credentials */
+export async function setPassword(link: string, url: string): Promise<{ email: string; password: string }> {
   const { token = '', code = '', email = '' } = Object.fromEntries(new URL(link).searchParams);
   const client = createAccountsClient({ url });
   const password = 'an invited password';
@@ -13,7 +13,13 @@ export async function acceptInvitation(link: string, { url, tokensUrl }: { url: 
     email,
     newPassword: password,
   });
-  const { sessionToken } = await client.login({ email, password });
+  return { email, password };
+}
+
+/** Sets a password and signs in. @returns a storage token */
+export async function acceptInvitation(link: string, { url, tokensUrl }: { url: string; tokensUrl: string }) {
+  const client = createAccountsClient({ url });
+  const { sessionToken } = await client.login(await setPassword(link, url));
   const key = createAssertionKey();
   const certificate = await client.signCertificate(sessionToken, {
     publicKey: key.publicKey as never,
