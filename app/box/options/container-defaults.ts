@@ -8,7 +8,7 @@ export const CONTAINER_OPTION = '--container';
 
 /**
  * Adds each default that no variable contradicts. An empty variable counts as unset, because the forms of NAS app
- * stores pass every field. That is safe here, since sign-up is then closed.
+ * stores pass every field.
  * @throws ConfigError without a public URL
  */
 export function withContainerDefaults(environment: Environment): Environment {
@@ -26,7 +26,6 @@ export function withContainerDefaults(environment: Environment): Environment {
     BOX_PORT: String(BOX_OPTIONS.BOX_PORT.defaultValue),
     BOX_MAIL_PORT: String(BOX_OPTIONS.BOX_MAIL_PORT.defaultValue),
     BOX_DATA_FOLDER: resolve(String(BOX_OPTIONS.BOX_DATA_FOLDER.defaultValue)),
-    BOX_SIGN_UP: 'closed',
     ...(hasAny('BOX_SMTP', 'BOX_SES_REGION') ? {} : { BOX_MAIL: 'false' }),
     ...given,
     // The image's health check uses plain HTTP. Production mode rejects BOX_HTTPS with the right advice.

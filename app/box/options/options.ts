@@ -85,7 +85,10 @@ export function optionsTakenByNpm({ parameters, environment }: StartRequest): re
   return OPTIONS.flatMap(({ option }) => {
     const variable = `npm_config_${option.name().replace(/^no-/, '').replaceAll('-', '_')}`;
     const flag = `--${option.name()}`;
-    return environment[variable] === undefined || parameters.includes(flag) ? [] : [flag];
+    const value = environment[variable];
+    // --backups and --no-backups share a variable, which npm leaves empty for a negated option.
+    const isTaken = value !== undefined && ['', 'false'].includes(value) === option.negate;
+    return isTaken && !parameters.includes(flag) ? [flag] : [];
   });
 }
 

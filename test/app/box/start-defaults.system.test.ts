@@ -49,6 +49,12 @@ interface Way {
 
 test.each<Way>([
   { name: "the README's trial", options: '', responses: TRIAL },
+  {
+    name: "the README's closed trial",
+    options: '--sign-up closed --no-mail',
+    responses: { ...TRIAL, signUp: 403, preVerified: 403 },
+    output: INVITATION,
+  },
   { name: 'a trial on the network', options: '--listen 0.0.0.0', responses: REACHABLE, output: INVITATION },
   { name: 'the systemd unit', options: SYSTEMD_OPTIONS, responses: PRODUCTION, folder: 'data-backups' },
   {
@@ -62,6 +68,14 @@ test.each<Way>([
     responses: { signUp: 404, backups: 200, history: 404 },
     folder: 'data-backups',
     output: /^sign-up is closed; to admit a user, run: .*picl-idp users allow UID/m,
+  },
+  {
+    name: 'Compose',
+    options: `--container --url=${PUBLIC_URL} --options=--admin`,
+    volume: 'mounted',
+    responses: PRODUCTION,
+    folder: 'volume',
+    output: /^admin https:\S+#code=/m,
   },
   {
     name: 'the image',
@@ -86,10 +100,10 @@ test.each<Way>([
   await network.run(['mkdir', volumePath]);
   if (volume === 'mounted') await network.run(['mount', '--bind', volumePath, volumePath]);
   const dataFolder = join(root, 'data');
-  const isContainer = options === '--container';
-  const parameters = isContainer ? [options] : ['--data', dataFolder, ...options.split(' ').filter(Boolean)];
+  const usesVariables = options === '--container';
+  const parameters = usesVariables ? [options] : ['--data', dataFolder, ...options.split(' ').filter(Boolean)];
   const variables = {
-    ...(isContainer && { BOX_URL: PUBLIC_URL, BOX_DATA_FOLDER: dataFolder }),
+    ...(usesVariables && { BOX_URL: PUBLIC_URL, BOX_DATA_FOLDER: dataFolder }),
     ...(volume && { [BACKUP_VOLUME_VARIABLE]: volumePath }),
   };
   const box = await network.start([process.execPath, 'cli/start.ts', ...parameters], { ready: /^ready /m, variables });

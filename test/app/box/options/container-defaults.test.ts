@@ -1,6 +1,7 @@
 /** Tests the defaults with which the image starts a box. */
 
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { signUpPolicyOf } from '../../../../app/box/options/mode.ts';
 import { loadBoxConfig } from '../../../../app/box/options/options.ts';
 
 describe('--container', () => {
@@ -13,17 +14,17 @@ describe('--container', () => {
       BOX_LISTEN_HOST: '0.0.0.0',
       BOX_PORT: 9000,
       BOX_DATA_FOLDER: `${process.cwd()}/data`,
-      BOX_SIGN_UP: 'closed',
       BOX_MAIL: false,
       BOX_TOKEN_URL: BOX_URL,
     });
+    expect(signUpPolicyOf(load({ BOX_URL, BOX_SIGN_UP: '', BOX_SIGN_UP_ALLOW: '' }))).toBe('closed');
   });
 
   test.each([
     [{ BOX_SMTP: 'mail.example.org', BOX_MAIL_SENDER: 'a@example.org' }, { BOX_SMTP: { host: 'mail.example.org' } }],
-    [{ BOX_SIGN_UP_ALLOW: 'example.org' }, { BOX_SIGN_UP: 'closed' }],
+    [{ BOX_SIGN_UP_ALLOW: 'example.org' }, { BOX_SIGN_UP_ALLOW: ['@example.org'] }],
     [{ BOX_SIGN_UP: 'open' }, { BOX_SIGN_UP: 'open' }],
-    [{ BOX_ACCOUNTS: 'mozilla' }, { BOX_ACCOUNTS: 'mozilla', BOX_SIGN_UP: 'closed' }],
+    [{ BOX_ACCOUNTS: 'mozilla' }, { BOX_ACCOUNTS: 'mozilla' }],
   ])('no default conflicts with %j', (variables, expected) => {
     expect(load({ BOX_URL, ...variables })).toMatchObject(expected);
   });
@@ -61,9 +62,9 @@ describe("Compose's command", () => {
       expect(load(line)).toMatchObject({
         BOX_PRODUCTION: true,
         BOX_LISTEN_HOST: '0.0.0.0',
-        BOX_SIGN_UP: 'closed',
         BOX_MAIL: false,
       });
+      expect(signUpPolicyOf(load(line))).toBe('closed');
     },
   );
 
@@ -72,7 +73,7 @@ describe("Compose's command", () => {
   });
 
   test.each([
-    ['--accounts mozilla', { BOX_ACCOUNTS: 'mozilla', BOX_SIGN_UP: 'closed' }],
+    ['--accounts mozilla', { BOX_ACCOUNTS: 'mozilla' }],
     ['--sign-up open', { BOX_SIGN_UP: 'open' }],
     ['--url https://sync.example.org:8443', { BOX_PUBLIC_URL: 'https://sync.example.org:8443' }],
     ['--backups /backups/a&b;c|d<e>(f)', { BOX_BACKUPS: '/backups/a&b;c|d<e>(f)' }],

@@ -36,6 +36,8 @@ test.each(['BOX_HAWK_SKEW_SECONDS', 'BOX_HTTPS'])('uses the default for an empty
 test('finds the options that went to npm', () => {
   const environment = { npm_config_production: 'true', npm_config_mail: '', npm_config_cache: '/cache' };
   expect(optionsTakenByNpm({ parameters: [], environment })).toEqual(['--production', '--no-mail']);
+  expect(optionsTakenByNpm({ parameters: [], environment: { npm_config_backups: '' } })).toEqual(['--no-backups']);
+  expect(optionsTakenByNpm({ parameters: [], environment: { npm_config_backups: 'true' } })).toEqual(['--backups']);
 });
 
 test('explains the stray value of an option that went to npm', () => {
