@@ -12,12 +12,8 @@ import { isLoopbackUrl, localUrlHost } from '../../platform/http/addresses.ts';
 import { decodeRoutePath } from '../../platform/http/path-prefix.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
 import { type BoxMode, decideMode, makesBackups } from './mode.ts';
-import { BOX_OPTIONS } from './option-table.ts';
+import { BOX_OPTIONS, type GivenConfig, type Settings } from './option-table.ts';
 
-type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };
-
-/** The settings as the operator has given them. */
-export type GivenConfig = Readonly<z.infer<z.ZodObject<Settings, z.core.$strict>>>;
 export type BoxConfig = GivenConfig & { readonly mode: BoxMode };
 
 /** The CDK app uses the same schema, so a template cannot omit a setting or set an unknown one. */

@@ -299,3 +299,8 @@ export const BOX_OPTIONS = {
     integerFrom(1, 256).optional(),
   ),
 } as const;
+
+export type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };
+
+/** The settings as the operator has given them. */
+export type GivenConfig = Readonly<z.infer<z.ZodObject<Settings, z.core.$strict>>>;

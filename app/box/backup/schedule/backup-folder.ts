@@ -8,16 +8,16 @@
 import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { flushToDisk } from '../../../platform/files/atomic-file.ts';
-import { ignoreMissing } from '../../../platform/files/file-errors.ts';
+import { describeFileError, ignoreMissing, isFileError } from '../../../platform/files/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
 import type { Log } from '../../../platform/log/log.ts';
+import { explain } from '../../../platform/text/explain.ts';
 import { nextSteadyTime, type Uptime } from '../../../platform/time/steady-clock.ts';
 import { readManifest } from '../archive/archive.ts';
 import { describeExposure } from '../archive/disk.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';
 import type { BackupManifest } from '../archive/manifest.ts';
 import type { ArchiveRequest } from './backup-process.ts';
-import { describeFailure } from './folder-refresher.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { type BackupHistory, type HistoryChange, openHistory, updateHistory, type WrittenBackup } from './history.ts';
 import { listBackups } from './list.ts';
@@ -256,4 +256,9 @@ async function removeWorkFolders(folder: string, prefix: string): Promise<void> 
 /** Removes a work folder, with retries, because the child process of a killed backup may still be writing to it. */
 function removeFolder(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** Explains to the operator why a refresh or a backup failed. */
+export function describeFailure(error: unknown): string {
+  return isFileError(error) ? `${error.path} cannot be used: ${describeFileError(error, error.path)}` : explain(error);
 }

@@ -1,9 +1,7 @@
 /** Rereads the backup folder for a status request, without letting a sleeping or hung disk block the caller. */
 
 import { singleFlight, withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
-import { describeFileError, isFileError } from '../../../platform/files/file-errors.ts';
-import { explain } from '../../../platform/text/explain.ts';
-import type { BackupFolder } from './backup-folder.ts';
+import { type BackupFolder, describeFailure } from './backup-folder.ts';
 import type { BackupStatus } from './status.ts';
 
 /** How long a caller waits for a refresh, which then continues in the background. A metrics scrape waits longer. */
@@ -52,9 +50,4 @@ export function createFolderRefresher(
     waitUntilIdle: () => withTimeout(latestRefresh, UNRESPONSIVE_AFTER_MS),
     failure: () => failure,
   };
-}
-
-/** Explains to the operator why a refresh or a backup failed. */
-export function describeFailure(error: unknown): string {
-  return isFileError(error) ? `${error.path} cannot be used: ${describeFileError(error, error.path)}` : explain(error);
 }
