@@ -16,6 +16,9 @@ export const TOKEN_LIFETIME_MS = {
   sessionToken: Number.POSITIVE_INFINITY,
 } as const satisfies Record<TokenKind | BearerTokenKind | 'pendingSession', number>;
 
+/** The longest lifetime of a certificate. Access tokens have a shorter one. */
+export const CERTIFICATE_LIFETIME_MS_MAX = DAY_MS;
+
 /** How long a device command stays queued for its target device. */
 export const DEVICE_COMMAND_LIFETIME_MS = 30 * DAY_MS;
 

@@ -1,6 +1,7 @@
 /** Builds the payload of a storage node token. */
 
 import { hmacSha256Text } from '../../platform/crypto/hmac.ts';
+import { CERTIFICATE_LIFETIME_MS_MAX } from '../accounts/lifetimes.ts';
 import type { UserClaims } from './decide-user.ts';
 
 /** Timestamps are zero-padded so that key ids sort by time. */
@@ -13,6 +14,10 @@ const REVOCATION_DELAY_MS = 300_000;
 export const TOKEN_LIFETIME_MS_MAX = 86_400_000;
 /** After this time, no token from before a revocation is left. It allows two hours for clock skew. */
 export const REVOCATION_RETENTION_MS = TOKEN_LIFETIME_MS_MAX + 7_200_000;
+/** After this time, a signed-out session has no token left, even one that it got just before its certificate expired. */
+export const SIGN_OUT_RETENTION_MS = CERTIFICATE_LIFETIME_MS_MAX + REVOCATION_RETENTION_MS;
+/** The stored id of a session or a refresh token. */
+export const SESSION_ID = /^[0-9a-f]{64}$/;
 
 /** The `valid_at` of the operator's tokens, which derive from no credential. Neither revocations nor owners apply. */
 export const OPERATOR_VALID_AT = Number.MAX_SAFE_INTEGER;
@@ -43,10 +48,12 @@ interface PayloadOptions {
   readonly validAt?: number;
   /** When the user signed in to open the password history, in ms since the epoch. Unset for any other credential. */
   readonly passwordHistoryAt?: number | undefined;
+  /** The session or refresh token whose sign-out revokes the token. Only the built-in storage service reads it. */
+  readonly sessionId?: string | undefined;
 }
 
 export function tokenPayload(user: TokenUser, options: PayloadOptions): TokenPayload {
-  const { metricsKey, expiresAt, salt, validAt, passwordHistoryAt } = options;
+  const { metricsKey, expiresAt, salt, validAt, passwordHistoryAt, sessionId } = options;
   const userName = ownerOf(user.email);
   const hashedUserId = hashedId(metricsKey, userName);
   return {
@@ -59,6 +66,7 @@ export function tokenPayload(user: TokenUser, options: PayloadOptions): TokenPay
     hashed_device_id: hashedId(metricsKey, hashedUserId + (user.deviceId ?? 'none')),
     valid_at: validAt,
     password_history_at: passwordHistoryAt,
+    sid: sessionId,
     salt,
   };
 }
@@ -83,6 +91,14 @@ export function readValidAt({ valid_at, expires }: Readonly<Record<string, unkno
 /** @returns undefined unless the token comes from a password history sign-in */
 export function readPasswordHistoryAt({ password_history_at }: Readonly<Record<string, unknown>>): number | undefined {
   return typeof password_history_at === 'number' ? password_history_at : undefined;
+}
+
+/**
+ * Reads the session or refresh token that a certificate, an access token or a storage token comes from.
+ * @returns undefined if it names none, as with an external accounts service
+ */
+export function readSessionId({ sid }: Readonly<Record<string, unknown>>): string | undefined {
+  return typeof sid === 'string' && SESSION_ID.test(sid) ? sid : undefined;
 }
 
 /** @returns undefined if the token names no key, or is the operator's */

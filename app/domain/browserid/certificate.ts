@@ -20,6 +20,8 @@ interface CertificateInput {
   readonly keysChangedAt: number;
   /** The session's device id, 32 hex characters. */
   readonly deviceId: string | null;
+  /** The stored id of the session, so that its sign-out can end Sync. */
+  readonly sessionStoredId?: string | undefined;
   /** The client's key, passed through unchanged. */
   readonly publicKey: Readonly<Record<string, unknown>>;
   readonly durationMs: number;
@@ -36,6 +38,7 @@ export function certificatePayload(input: CertificateInput, now: number): Readon
     exp: now + input.durationMs,
     'public-key': input.publicKey,
     principal: { email: `${input.uid}@${input.domain}` },
+    sid: input.sessionStoredId,
     'fxa-generation': input.generation,
     'fxa-lastAuthAt': input.lastAuthAt,
     'fxa-verifiedEmail': input.email,

@@ -28,6 +28,7 @@ const keysResponse = z.object({
   // During a rollout, a keysigner from the previous release may respond without token keys.
   tokenKeys: z.array(publishedKey).default([]),
 });
+const unknownFieldResponse = z.object({ faults: z.tuple([z.literal('body: unrecognized_keys')]) });
 /** The first key in each list is the current signing key. */
 export interface PublishedKeys {
   /** Keys that verify certificates. */
@@ -91,6 +92,12 @@ export function createKeysignerClient({
     now,
     requestsMax: signaturesMax,
   });
+  /** During a deploy, a keysigner of 0.10.0 rejects the session's id. */
+  const requestCertificate = async (request: CertificateRequest, options?: { readonly isTimed: boolean }) => {
+    const response = await callForCertificate(request, options);
+    const isFieldUnknown = response.statusCode === 400 && unknownFieldResponse.safeParse(response.body).success;
+    return isFieldUnknown ? callForCertificate({ ...request, sessionStoredId: undefined }, options) : response;
+  };
   const callForAccessToken = createSignatureCaller({
     path: '/v1/access-tokens',
     caller,
@@ -110,7 +117,7 @@ export function createKeysignerClient({
   return {
     signCertificate: async (request, options) => {
       const startedAt = performance.now();
-      const { statusCode, body } = await mapUnavailable(callForCertificate(request, options));
+      const { statusCode, body } = await mapUnavailable(requestCertificate(request, options));
       if (statusCode === 200 && hasStringField(body, 'cert')) {
         const { cert } = body;
         if (!('insideMs' in body) || typeof body.insideMs !== 'number') return { outcome: 'signed', cert };

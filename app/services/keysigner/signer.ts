@@ -33,6 +33,8 @@ const certificateRequest = z.strictObject({
   /** When the user's Sync encryption key last changed, in ms since the epoch. */
   keysChangedAt: z.int().nonnegative(),
   deviceId: hexId(32).nullable(),
+  /** A webhead of 0.10.0 omits it. */
+  sessionStoredId: hexId(64).optional(),
   publicKey: clientPublicKey,
   durationMs: z.int().nonnegative(),
 });

@@ -38,6 +38,8 @@ interface MintOptions {
   readonly seconds: number;
   /** The generation that the issuer vouches for, or 0. The user's stored one may derive from a client's X-KeyID. */
   readonly credentialGeneration: bigint;
+  /** The session or refresh token that the credential comes from. */
+  readonly sessionId?: string | undefined;
   /** Lets the token open the password history, and ends it with this period at the latest. */
   readonly passwordHistory?: ValidityPeriod | undefined;
 }
@@ -91,7 +93,7 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
   };
 
   return {
-    mint: async (user, { seconds, credentialGeneration, passwordHistory }) => {
+    mint: async (user, { seconds, credentialGeneration, sessionId, passwordHistory }) => {
       const ageMs = now() - cached.readAt;
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
       if (ageMs > RELOAD_INTERVAL_MS || ageMs < 0) reloading ??= reload();
@@ -108,7 +110,15 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
       const salt = randomUUID().slice(0, SALT_CHARACTERS);
       const validAt = credentialValidAt({ generation: credentialGeneration }, now());
       const passwordHistoryAt = passwordHistory?.startsAt;
-      const payload = tokenPayload(user, { metricsKey, expiresAt, salt, validAt, passwordHistoryAt });
+      const payload = tokenPayload(user, {
+        metricsKey,
+        expiresAt,
+        salt,
+        validAt,
+        passwordHistoryAt,
+        // The password history's page revokes its session as soon as it has this token.
+        sessionId: passwordHistory === undefined ? sessionId : undefined,
+      });
       return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid, duration: expiresAt - issuedAt };
     },
   };

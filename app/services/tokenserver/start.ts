@@ -25,7 +25,8 @@ import type { Environment } from '../../platform/settings/config.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/settings/secrets.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
 import { openDbwriters } from '../../storage/mysql/replication/open.ts';
-import { openAssignmentReader } from '../../storage/open.ts';
+import { openAssignmentReader, openReader } from '../../storage/open.ts';
+import type { Requester } from '../../storage/ports.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
 import { createAdmission, UserNotAllowed } from './admitting.ts';
@@ -43,6 +44,7 @@ const DBWRITER_CONNECTIONS_MAX = 32;
 const ISSUER_CONNECTIONS_MAX = 8;
 const ISSUER_TIMEOUT_MS = 5000;
 const MAX_ISSUER_RESPONSE_BYTES = 65_536;
+const TOKEN_SERVER: Requester = { clientAddress: 'tokenserver' };
 
 /** @param onNotAllowed receives each request of an authenticated user who is not on the allow list */
 export async function startTokenserver(
@@ -75,6 +77,7 @@ export async function startTokenserver(
   const writer = createRemoteWriter(ASSIGNMENT_COMMANDS, { caller });
   const localReader = openAssignmentReader({ settings: storeOf('TOKENSERVER', config), now, log });
   const reader = replica ? replicaAssignmentReader(localReader, replica) : localReader;
+  const signOuts = openSignOuts(config, log);
   const { count } = metricsOf(log);
   const verifier = createAssertionVerifier({ waitingMax: config.TOKENSERVER_CRYPTO_WAITING_MAX });
   const canary = createCanary(verifier);
@@ -88,6 +91,7 @@ export async function startTokenserver(
   const app = createTokenServer({
     log,
     authenticators: { browserid, oauth: oauth?.authenticate },
+    isSignedOut: signOuts?.isSignedOut,
     assign: createAssigner({ reader, writer, admit, onAdmitted: oauth?.limit?.noteAdmitted, newUsers, count }),
     minter,
     count,
@@ -121,9 +125,22 @@ export async function startTokenserver(
     app,
     stop: async () => {
       await Promise.all([app.drainAndClose(), events?.stop()]);
-      await Promise.all([caller.close(), reader.close(), ...Object.values(agents).map((agent) => agent.destroy())]);
+      await Promise.all([caller.close(), reader.close(), signOuts?.close()]);
+      await Promise.all(Object.values(agents).map((agent) => agent.destroy()));
     },
   };
+}
+
+/** @returns undefined on MySQL and Cassandra, where the token server's login may not read sessions */
+function openSignOuts(config: TokenserverConfig, log: Log) {
+  if (config.TOKENSERVER_STORE !== 'sqlite') return undefined;
+  const reader = openReader({ settings: storeOf('TOKENSERVER', config), now: Date.now, log });
+  const isSignedOut = async (sessionId: string) => {
+    const session = await reader.sessionWithAccount(sessionId, TOKEN_SERVER);
+    // An unknown session may be one of another issuer.
+    return session !== undefined && session.token.deadAt !== null;
+  };
+  return { isSignedOut, close: reader.close };
 }
 
 /** Creates one HTTP agent for configured hosts, and an SSRF-guarded one for client-supplied hosts. */

@@ -1,5 +1,6 @@
 /** Authenticates BrowserID assertions. Runs the cheap checks first, then issuer trust, and signatures last. */
 
+import { readSessionId } from '../../../domain/assignments/token-payload.ts';
 import {
   type AssertionErrorKind,
   AssertionRefused,
@@ -91,5 +92,6 @@ function identityFromClaims(
     generation: parseNumericClaim(claims['fxa-generation'], 'INVALID_GENERATION'),
     keysChangedAt: parseNumericClaim(claims['fxa-keysChangedAt'], 'MALFORMED_KEYS_CHANGED_AT'),
     deviceId: typeof deviceId === 'string' ? deviceId : undefined,
+    sessionId: readSessionId(claims),
   };
 }

@@ -3,6 +3,7 @@
 import { errors, type JWTVerifyGetKey } from 'jose';
 import * as z from 'zod';
 import { thunderbirdUser } from '../../../domain/assignments/account-users.ts';
+import { readSessionId } from '../../../domain/assignments/token-payload.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../domain/oauth/scopes.ts';
 import { verifyAccessToken } from '../../../platform/crypto/access-token-verifier.ts';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../platform/text/json-depth.ts';
@@ -60,7 +61,7 @@ export function createOAuthAuthenticator(
     const grant =
       (await verifyJwt(token, { keys, issuer, now: now() }, checkPasswordHistory)) ??
       (await verifyRemotely(token, keyId));
-    const { user: uid, scopes, keysChangedAt, serverTime } = grant;
+    const { user: uid, scopes, keysChangedAt, serverTime, sessionId, passwordHistory } = grant;
     const email = USER.test(uid) ? userForScopes(scopes, `${uid}@${usersHost}`) : undefined;
     if (email === undefined) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token is not for Sync' });
     if (keyId === undefined) throw new TokenRefused('MISSING_KEY_ID', { reason: 'no X-KeyID' });
@@ -76,7 +77,7 @@ export function createOAuthAuthenticator(
       throw new TokenRefused('INVALID_KEYS_CHANGED_AT', {
         reason: 'the time in X-KeyID is not the one in the token: it must be in milliseconds',
       });
-    return { ...keyId, email, generation, deviceId: undefined, passwordHistory: grant.passwordHistory };
+    return { ...keyId, email, generation, deviceId: undefined, sessionId, passwordHistory };
   };
 }
 
@@ -123,6 +124,7 @@ async function verifyJwt(
       generation: payload['fxa-generation'],
       keysChangedAt: payload['fxa-keysChangedAt'],
       serverTime: iat * 1000,
+      sessionId: readSessionId(payload),
       passwordHistory: checkPasswordHistory(payload),
     };
   } catch (cause) {

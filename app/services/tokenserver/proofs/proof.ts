@@ -8,6 +8,8 @@ export interface VerifiedIdentity extends UserClaims {
   readonly email: string;
   /** The id of the requesting device, if the credential includes it. */
   readonly deviceId: string | undefined;
+  /** The session or refresh token that the credential comes from, if it names one. */
+  readonly sessionId?: string | undefined;
   /** Set only if the credential comes from a password history session: how long it is valid. */
   readonly passwordHistory?: ValidityPeriod | undefined;
 }

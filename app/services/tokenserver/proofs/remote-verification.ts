@@ -28,6 +28,8 @@ export interface TokenGrant {
   readonly keysChangedAt?: unknown;
   /** When the token was issued or verified, by the OAuth server's clock. In ms since the epoch, or 0 if unknown. */
   readonly serverTime: number;
+  /** The session or refresh token that the token comes from, if it names one. */
+  readonly sessionId?: string | undefined;
   /** Set only for our own issuer's token of a password history session: how long it is valid. */
   readonly passwordHistory?: ValidityPeriod | undefined;
 }

@@ -1,6 +1,7 @@
 /** Routes for session status, sign-out, key fetch and certificate signing. */
 
 import * as z from 'zod';
+import { CERTIFICATE_LIFETIME_MS_MAX } from '../../../domain/accounts/lifetimes.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { clientPublicKey, missingKeyField } from '../../../domain/browserid/public-key.ts';
 import { isPending } from '../../../storage/live-tokens.ts';
@@ -8,8 +9,6 @@ import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Ro
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
 import { duration, hex, service as serviceName } from '../values.ts';
-
-const MAX_CERTIFICATE_LIFETIME_MS = 86_400_000;
 
 export function sessionRoutes(service: WebheadService): readonly Route[] {
   return [sessionStatus(), destroySession(service), fetchKeys(service), signCertificate(service)];
@@ -87,7 +86,7 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
     authentication: 'sessionToken',
     signedPayload: true,
     query: z.object({ service: serviceName.optional() }),
-    body: z.object({ publicKey: clientPublicKey, duration: duration(MAX_CERTIFICATE_LIFETIME_MS) }),
+    body: z.object({ publicKey: clientPublicKey, duration: duration(CERTIFICATE_LIFETIME_MS_MAX) }),
     response: z.object({ cert: z.string() }),
     errors: ['UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ auth, body: { publicKey, duration: durationMs }, proof, context, headers, setHeader }) => {
@@ -104,6 +103,7 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
         keysChangedAt,
         lastAuthAt,
         deviceId: token.deviceId,
+        sessionStoredId: token.storedId,
         publicKey,
         durationMs,
       };

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { until } from '../../../../tools/waiting.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { bySession, signedClient } from '../../../support/signed-client.ts';
+import { storedIdOf } from '../../../support/signed-in-clients.ts';
 
 let accounts: AccountsService;
 const { call, create } = signedClient(() => accounts);
@@ -39,6 +40,7 @@ describe('a certificate', () => {
       exp: claims.iat + 10_000 + 3_600_000,
       'public-key': key,
       principal: { email: `${uid}@accounts.example:9000` },
+      sid: storedIdOf(token),
       'fxa-generation': clock.now,
       'fxa-lastAuthAt': Math.floor(clock.now / 1000),
       'fxa-verifiedEmail': email,
