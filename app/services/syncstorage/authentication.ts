@@ -7,6 +7,7 @@ import { openServiceToken } from '../../domain/assignments/service-token.ts';
 import {
   readOwner,
   readPasswordHistoryAt,
+  readSessionId,
   readTokenKeyId,
   readValidAt,
 } from '../../domain/assignments/token-payload.ts';
@@ -48,7 +49,7 @@ interface AuthenticationOptions {
  * again afterwards to verify the payload hash.
  *
  * Two checks are left to the store: that the uid belongs to the token's account (`Caller.owner`), and that the token
- * has not been revoked (`Caller.validAt`).
+ * has not been revoked (`Caller.validAt` and `Caller.sessionId`).
  *
  * The Hawk timestamp and nonce are deliberately not checked. A client with a wrong clock can therefore sync, and a
  * leaked request can be replayed until its token expires.
@@ -80,6 +81,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
       owner: readOwner(payload),
       keyId: readTokenKeyId(payload),
       tokenId: createHash('sha256').update(id).digest('base64url').slice(0, TOKEN_ID_CHARACTERS),
+      sessionId: readSessionId(payload),
       isPasswordHistorySignIn: passwordHistoryAt !== undefined,
       passwordHistoryAt,
       key: Buffer.from(key),

@@ -1,9 +1,10 @@
 /** The client that dbwriters use to call the storage service. */
 
 import * as z from 'zod';
-import { OWNER_CHARACTERS_MAX } from '../../domain/assignments/token-payload.ts';
+import { OWNER_CHARACTERS_MAX, SESSION_ID } from '../../domain/assignments/token-payload.ts';
 import { NeighbourUnavailable, type ServiceCaller } from '../../platform/service-call/caller.ts';
 import { userKeyed } from '../../platform/settings/user-keyed.ts';
+import { INTERNAL_LIMITS } from './limits.ts';
 
 /** Paths of the internal API. */
 export const STORAGE_CALLS = {
@@ -14,6 +15,7 @@ export const STORAGE_CALLS = {
   deletionByUser: '/v1/deletion-by-user',
   revocation: '/v1/revocation',
   tokenRevocation: '/v1/token-revocation',
+  signOut: '/v1/sign-out',
   ownership: '/v1/ownership',
   conflicts: '/v1/conflicts',
   accountDeletion: '/v1/account-deletion',
@@ -38,6 +40,10 @@ const ownershipResponse = z.object({
   foreignUids: z.array(z.int()).default([]),
 });
 export const accountDeletionInput = z.strictObject({ owner });
+export const SIGN_OUTS_MAX = INTERNAL_LIMITS.signOutsPerCall;
+export const signOutInput = z.strictObject({
+  sessionIds: z.array(z.string().regex(SESSION_ID)).min(1).max(SIGN_OUTS_MAX),
+});
 export const lastUploadInput = z.strictObject({ uid: storageUser.shape.uid });
 const lastUploadResponse = z.object({ uploadedAt: z.int().nullable().default(null) });
 export const CONFLICTS_MAX = 100;
@@ -81,6 +87,8 @@ export interface StorageClient {
    * @returns false, without changing anything, if any user belongs to another node
    */
   revokeTokens(users: readonly StorageUser[], before: number): Promise<boolean>;
+  /** Rejects all requests with tokens that come from these sessions or refresh tokens, whatever their uid. */
+  signOut(sessionIds: readonly string[]): Promise<void>;
   /** Finds the owners' uids, and checks the owner of the given ones. */
   ownership(input: z.infer<typeof ownershipInput>): Promise<z.infer<typeof ownershipResponse>>;
   /** Returns the conflicts that one instance has seen since the last call. */
@@ -114,6 +122,7 @@ export function createStorageClient(caller: ServiceCaller): StorageClient {
     deleteData: async (users) => (await call(STORAGE_CALLS.deletion, users)) !== undefined,
     deleteDataByUser: async (users) => (await call(STORAGE_CALLS.deletionByUser, users)) !== undefined,
     forgetAccount: async (owner) => void (await callIfSupported(STORAGE_CALLS.accountDeletion, { owner })),
+    signOut: async (sessionIds) => void (await callIfSupported(STORAGE_CALLS.signOut, { sessionIds })),
     revoke: async (users) => (await call(STORAGE_CALLS.revocation, users)) !== undefined,
     revokeTokens: async (users, before) => (await call(STORAGE_CALLS.tokenRevocation, users, before)) !== undefined,
   };

@@ -49,6 +49,8 @@ export const INTERNAL_LIMITS = {
   userCollections: 100,
   /** Uncommitted batches per user. An interrupted sync leaves a batch behind for two hours. */
   userBatches: 200,
+  /** Sessions that one call of a dbwriter signs out. The call also deletes up to as many expired sign-outs. */
+  signOutsPerCall: 200,
   /** A user's password history, counted like the quota but outside it. This holds about 13,000 versions. */
   passwordHistoryBytes: 10 * MIB,
   /** Earlier `crypto/keys` records per user. Only a fresh start of Sync replaces that record. */

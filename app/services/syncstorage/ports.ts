@@ -30,6 +30,8 @@ export interface Caller {
   readonly keyId?: string | undefined;
   /** A hash of the token. It identifies the calling device. Undefined if the call has no token. */
   readonly tokenId?: string | undefined;
+  /** The session or refresh token that the token comes from. Undefined if the token names none. */
+  readonly sessionId?: string | undefined;
   /**
    * Whether the user signed in on the password history's web page to get the token. A syncing device cannot get such a
    * token.
@@ -239,6 +241,8 @@ export interface AdminOperations {
   revokeUploads(uid: number): Promise<void>;
   /** Rejects callers whose `validAt` is earlier than `before`. An earlier time than the stored one has no effect. */
   revokeTokens(uid: number, before: number): Promise<void>;
+  /** Records that the sessions are signed out, for at least `SIGN_OUT_RETENTION_MS` from now. */
+  signOut(sessionIds: readonly string[]): Promise<void>;
   /** Removes some expired and deleted data. @returns whether more may remain */
   clean(): Promise<boolean>;
   /** @throws if users cannot be served */
@@ -249,6 +253,8 @@ export interface AdminOperations {
 export interface RecordStore {
   readonly users: UserOperations;
   readonly admin: AdminOperations;
+  /** A sign-out that another instance has recorded counts after five seconds at most. */
+  isSignedOut(sessionId: string): Task<boolean>;
   /** Undefined unless the store records a password history. */
   readonly passwordHistory?: PasswordHistoryOperations | undefined;
   /** The URLs of this storage node: its former ones, followed by the current one. */

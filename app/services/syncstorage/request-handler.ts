@@ -8,15 +8,17 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { LeaseHeld, unavailable } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
 import type { WaitForLease } from './lease/wait.ts';
-import type { Caller, Task } from './ports.ts';
+import type { Caller, RecordStore, Task } from './ports.ts';
 import { abortRequest, DISCONNECTED, type RequestEnd, type WatchOptions, watchUntilEnded } from './request-watch.ts';
 import { readBody } from './requests/body.ts';
 import type { UserRequest, UserRoutes } from './routes/routes.ts';
+import { signedOutError } from './rules.ts';
 import type { RunUserTask } from './scheduler.ts';
 
 export interface RequestHandlerOptions extends WatchOptions {
   /** Finds the user who signed a request. */
   readonly authenticate: (request: FastifyRequest) => Promise<Caller>;
+  readonly store: RecordStore;
   readonly bufferBytesMax?: number;
   /** Triggers garbage collection if memory use has grown too much. */
   readonly collectGarbageIfNeeded: () => void;
@@ -30,7 +32,7 @@ type RequestHandler = (request: FastifyRequest, reply: FastifyReply, handleRoute
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
   const admit = createAdmission(options.bufferBytesMax);
-  const { runUserTask, waitForLease } = options;
+  const { store, runUserTask, waitForLease } = options;
 
   return (request, reply, handleRoute) => {
     const { user, method, raw } = request;
@@ -47,7 +49,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       tokenId,
       slot,
       // A streamed response also uses this, to read each further page.
-      enqueue: (work) => runUserTask(uid, runUnlessEnded(request, slot, work)),
+      enqueue: (work) => runUserTask(uid, runUnlessEnded(request, { slot, store }, work)),
     };
     const respond = () => userRequest.enqueue(() => handleRoute(request, reply, userRequest));
     const sendError = (error: unknown) => void reply.send(error);
@@ -123,12 +125,18 @@ async function receiveBody(
 }
 
 /**
- * Runs `work`, unless the request was evicted or its client disconnected while it was queued.
+ * Runs `work`, unless the request was evicted or its client disconnected while it was queued, or its session is
+ * signed out.
  *
  * Keep this generator at the top level. If it were defined inside the request handler, V8 would allocate a new
  * prototype and hidden class for it on every request.
  */
-function* runUnlessEnded<Result>({ raw }: FastifyRequest, slot: Slot, work: () => Task<Result>): Task<Result> {
+function* runUnlessEnded<Result>(
+  { raw, user }: FastifyRequest,
+  { slot, store }: { readonly slot: Slot; readonly store: RecordStore },
+  work: () => Task<Result>,
+): Task<Result> {
   if (slot.isReleased() || raw.socket.destroyed) throw DISCONNECTED;
+  if (user?.sessionId !== undefined && (yield* store.isSignedOut(user.sessionId))) throw signedOutError();
   return yield* work();
 }

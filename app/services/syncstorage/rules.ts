@@ -65,6 +65,10 @@ export function checkToken({ uid, validAt, owner }: Caller, access: UidAccess): 
     throw revoked('has a new password, or was locked or signed out');
 }
 
+export function signedOutError(): StorageRefused {
+  return revoked('has signed this device out');
+}
+
 /** @throws LeaseChanged */
 export function checkLease(update: LeaseUpdate | undefined, stored: string | null): void {
   if (update !== undefined && update.expected !== stored) throw new LeaseChanged();

@@ -95,13 +95,14 @@ async function authenticateUser(
   if (caller.uid !== Number(uid)) throw new StorageRefused('the token is for another user', { statusCode: 401 });
   checkRouteAllowed(request, caller, route);
   // The request pipeline fills in `slot` and `onAbort` later.
-  const { validAt, owner, keyId, tokenId, isPasswordHistorySignIn = false } = caller;
+  const { validAt, owner, keyId, tokenId, sessionId, isPasswordHistorySignIn = false } = caller;
   request.user = {
     uid: caller.uid,
     validAt,
     owner,
     keyId,
     tokenId,
+    sessionId,
     isPasswordHistorySignIn,
     slot: undefined,
     onAbort: undefined,

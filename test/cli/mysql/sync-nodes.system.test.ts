@@ -146,7 +146,7 @@ async function evacuate(environment: Environment, from: string, yes = true) {
 test('sync init covers one node or all, and doctor checks each', async () => {
   await expect(init({ json: false, region: 'eu-west-1' })).rejects.toThrow('eu-west-1, allowed: us-east-1, us-west-2');
   expect(await init({ json: false, region: EAST.region })).toBe(
-    `prod: ran 0001-records, 0002-owners, 0003-leases in us-east-1\nprod: the node ${EAST.node} is registered and open\n`,
+    `prod: ran 0001-records, 0002-owners, 0003-leases, 0004-sign-outs in us-east-1\nprod: the node ${EAST.node} is registered and open\n`,
   );
   const { syncCheck } = await import('../../../cli/doctor/sync.ts');
   const stacks = [EAST, WEST].map(({ region }) => ({ ...stackNamed('prod-us-east-1-syncdb'), region }));
@@ -158,7 +158,11 @@ test('sync init covers one node or all, and doctor checks each', async () => {
     'Sync node us-west-2': 'fault',
   });
   const first = { node: EAST.node, steps: [], state: 'open' };
-  const second = { node: WEST.node, steps: ['0001-records', '0002-owners', '0003-leases'], state: 'open' };
+  const second = {
+    node: WEST.node,
+    steps: ['0001-records', '0002-owners', '0003-leases', '0004-sign-outs'],
+    state: 'open',
+  };
   expect(JSON.parse(await init({ json: true }))).toEqual({ environment: 'prod', ...first, nodes: [first, second] });
 });
 

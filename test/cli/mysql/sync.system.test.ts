@@ -112,7 +112,7 @@ test('sync init creates the schema for an instance that is already running, and 
   await expect(readSchema(PROD, 'sync')).rejects.toThrow('is not initialized: run npx picl-idp sync init prod');
   expect(await doctorVerdicts()).toEqual(['fault', 'ok', 'fault']);
   expect(await setUp(true)).toBe(
-    `prod: ran 0001-records, 0002-owners, 0003-leases\nprod: the node ${NODE} is registered and open\n`,
+    `prod: ran 0001-records, 0002-owners, 0003-leases, 0004-sign-outs\nprod: the node ${NODE} is registered and open\n`,
   );
   expect(await readSchema(PROD, 'sync')).toEqual({ store: 'sync', applied: 3, required: 1 });
   expect(await doctorVerdicts()).toEqual(['ok', 'ok', 'ok']);

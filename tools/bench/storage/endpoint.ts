@@ -1,5 +1,6 @@
 /** Signs benchmark requests for the users of a storage node. */
 
+import { hash } from 'node:crypto';
 import { createTokenSigner } from '../../../app/domain/assignments/service-token.ts';
 import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../app/platform/hawk/mac.ts';
@@ -31,7 +32,7 @@ export function createEndpoint(url: string, secret: string, uidOffset = 0): Stor
     url,
     request: (method, user, path, body) => {
       const uid = user + uidOffset;
-      const token = sign({ node: url, uid, expires: ts + TOKEN_SECONDS, salt: SALT });
+      const token = sign({ node: url, uid, expires: ts + TOKEN_SECONDS, sid: hash('sha256', String(uid)), salt: SALT });
       const resource = `/1.5/${uid}${path}`;
       const macInput = { ts, nonce: NONCE, method, resource, host: address.hostname, port: address.port };
       const mac = hawkMac(Buffer.from(token.key), macInput);

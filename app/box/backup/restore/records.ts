@@ -133,7 +133,8 @@ const keepLatest = (table: string, time: string, condition = 'true') =>
  * take over that node's users. Keeps the later revocations, because their tokens may not have expired.
  */
 const FOLLOW_PRESENT_ACCOUNTS = `DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM present.addresses);
-  ${keepLatest('revokedUsers', 'revokedAt')}; ${keepLatest('revokedTokens', 'revokedBefore')}`;
+  ${keepLatest('revokedUsers', 'revokedAt')}; ${keepLatest('revokedTokens', 'revokedBefore')};
+  INSERT OR REPLACE INTO main.signOuts SELECT * FROM present.signOuts`;
 /** No timestamp is reused even if the clock is behind. */
 const COPY_URLS_AND_TIMESTAMPS = `
   INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM present.addresses ORDER BY present.addresses.rowid;

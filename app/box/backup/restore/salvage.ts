@@ -29,6 +29,7 @@ const OPTIONAL_TABLES = [
   'dataDeletions',
   'revokedUsers',
   'revokedTokens',
+  'signOuts',
   'passwordHistoryAccounts',
 ];
 

@@ -58,6 +58,14 @@ export const MIGRATIONS: readonly Migration[] = [
     compatible: true,
   },
   { name: '0003-leases', statements: ['alter table users add column lease varchar(1024)'], compatible: true },
+  {
+    name: '0004-sign-outs',
+    statements: [
+      `create table if not exists signOuts (sessionId varchar(64) primary key, signedOutAt bigint not null,
+        index signOutsByTime (signedOutAt)) engine = InnoDB`,
+    ],
+    compatible: true,
+  },
 ];
 const STATEMENTS = MIGRATIONS.flatMap(({ statements }) => statements);
 

@@ -15,6 +15,7 @@ import { type Context, query } from './database.ts';
 import { createPageReader } from './lists.ts';
 import { createReader } from './reader.ts';
 import { assertRecordsDatabase } from './schema.ts';
+import { createSignOutTable, watchSignOuts } from './sign-outs.ts';
 import { createUploadProbe } from './upload-probe.ts';
 import { createWriteSlots, ROW_LOCK_WAIT_SECONDS } from './write-slots.ts';
 import { createWriter } from './writer.ts';
@@ -34,6 +35,8 @@ interface MysqlOptions {
   readonly log: Log;
   /** Hundredths of a second since the epoch. @default - the database's clock, on which all instances agree */
   readonly now?: () => number;
+  /** @default performance.now */
+  readonly elapsedMs?: () => number;
 }
 
 /** Also succeeds if the database is down or unusable. The store then logs why, and its operations fail until it is fixed. */
@@ -41,6 +44,8 @@ export async function openMysqlRecords(options: MysqlOptions): Promise<RecordSto
   const { address, quotaBytes, log } = options;
   const store = createLazyStore(() => connect(options), { now: Date.now, log });
   await openAtStart(store);
+  const signOuts = watchSignOuts(store, options.elapsedMs);
+  const hasSignOut = asTask(store.hasSignOut);
   return {
     users: {
       collections: asTask(store.collections),
@@ -54,7 +59,11 @@ export async function openMysqlRecords(options: MysqlOptions): Promise<RecordSto
       readLease: asTask(store.readLease),
       updateLease: asTask(store.updateLease),
     },
-    admin: store,
+    // A lazy store is a proxy, whose methods cannot be spread.
+    admin: Object.create(store, { signOut: { value: signOuts.signOut } }),
+    *isSignedOut(sessionId) {
+      return signOuts.mayBeSignedOut(sessionId) && (yield* hasSignOut(sessionId));
+    },
     addresses: [address],
     quotaBytes,
   };
@@ -90,6 +99,7 @@ async function connect({ settings, quotaBytes, log, now }: MysqlOptions) {
   return {
     ...createReader(context),
     ...writer,
+    ...createSignOutTable(context),
     upload: (target: Target, upload: Upload) =>
       writer.upload(target, upload).catch((error: unknown) => {
         probe.noteFailure(error);

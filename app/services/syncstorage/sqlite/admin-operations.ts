@@ -12,6 +12,7 @@ import type { Owners } from './owners.ts';
 import type { HistoryRemoval } from './password-history/removal.ts';
 import type { StorageReader } from './reader.ts';
 import type { RevokedUsers } from './revoked-users.ts';
+import type { SignOuts } from './sign-outs.ts';
 import type { WriteRunner } from './write-runner.ts';
 import type { StorageWriter } from './writer.ts';
 
@@ -25,6 +26,7 @@ interface Dependencies {
   readonly writer: StorageWriter;
   readonly cleaner: Cleaner;
   readonly revoked: RevokedUsers;
+  readonly signOuts: SignOuts;
   readonly owners: Owners;
   readonly leases: Leases;
   readonly noteDataDeletion: NoteDataDeletion;
@@ -75,6 +77,7 @@ export function createAdminOperations(deps: Dependencies): AdminOperations {
         history.erase(uid);
       }),
     revokeTokens: (uid, before) => writeDurably(uid, () => revoked.revokeTokens(uid, before)),
+    signOut: (sessionIds) => writeDurably(NO_USER_UID, () => deps.signOuts.add(sessionIds)),
     clean: () =>
       writeRunner.run(() => {
         const mayHaveMoreHistory = deps.hasPasswordHistory && history.clean();

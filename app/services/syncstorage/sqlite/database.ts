@@ -91,6 +91,8 @@ const COMPATIBLE_TABLES = `
   CREATE TABLE IF NOT EXISTS owners (uid INTEGER PRIMARY KEY, owner TEXT NOT NULL) STRICT;
   CREATE INDEX IF NOT EXISTS ownersByName ON owners (owner);
   CREATE TABLE IF NOT EXISTS leases (uid INTEGER PRIMARY KEY, lease TEXT NOT NULL) STRICT;
+  CREATE TABLE IF NOT EXISTS signOuts (sessionId TEXT PRIMARY KEY, signedOutAt INTEGER NOT NULL) STRICT;
+  CREATE INDEX IF NOT EXISTS signOutsByTime ON signOuts (signedOutAt);
   ${PASSWORD_HISTORY_TABLES}`;
 
 /** The file was written by a newer release. Nothing was changed. */

@@ -26,6 +26,7 @@ import { createHistoryRemoval } from './password-history/removal.ts';
 import { createReadOperations } from './read-operations.ts';
 import { createStorageReader } from './reader.ts';
 import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
+import { createSignOuts } from './sign-outs.ts';
 import { inTransaction, journalStatementsInMemory } from './steps.ts';
 import { withTimestampCache } from './timestamp-cache.ts';
 import { createWriteOperations } from './write-operations.ts';
@@ -86,6 +87,7 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
     batches: createBatches(database, now),
     cleaner: createCleaner(database, now),
     revoked: createRevokedUsers(database, now),
+    signOuts: createSignOuts(database, now),
     owners: createOwners(database, writeLock.noteFailure),
     leases: createLeases(database),
     noteDataDeletion: prepareDataDeletionNote(database),
@@ -114,6 +116,10 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
       ? writeRunner.wrapHistory(createHistoryOperations(database, { ...deps, days, recordingSince, clock }))
       : undefined,
     admin: createAdminOperations({ ...deps, uncachedReader, hasPasswordHistory, openFiles, writeRunner, flusher }),
+    // biome-ignore lint/correctness/useYield: SQLite answers without waiting.
+    *isSignedOut(sessionId) {
+      return components.signOuts.has(sessionId);
+    },
     addresses,
     quotaBytes,
     noteFailure: (error) => {

@@ -41,6 +41,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     },
     forgetAccount: async () => undefined,
     revokeTokens: async () => true,
+    signOut: async () => undefined,
     revoke: noting('revoked'),
     deleteData: noting('deleted'),
   };

@@ -18,7 +18,7 @@ test('records, open batches and revocations survive the migration, which 0.4.0 t
     await sql(definition);
     if (rows.length > 0) await query(server().operator.database, `insert into ${name} (${columns}) values ?`, [rows]);
   }
-  expect(await setUp()).toEqual(['0002-owners', '0003-leases']);
+  expect(await setUp()).toEqual(['0002-owners', '0003-leases', '0004-sign-outs']);
   expect(await sql('select name from versions where not compatible')).toEqual([{ name: '0001-records' }]);
 
   await using cleanup = new AsyncDisposableStack();

@@ -7,6 +7,7 @@ import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
 import { createBatches } from '../../../../app/services/syncstorage/sqlite/batches.ts';
 import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
 import { createRevokedUsers } from '../../../../app/services/syncstorage/sqlite/revoked-users.ts';
+import { createSignOuts } from '../../../../app/services/syncstorage/sqlite/sign-outs.ts';
 import { STEP_BYTES } from '../../../../app/services/syncstorage/sqlite/steps.ts';
 import { restoreRecords } from '../../../support/cli/backups.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
@@ -116,11 +117,13 @@ test.each([true, false])('a restore keeps later revocations if it keeps the acco
   const newerFile = join(folder, 'newer.sqlite');
   revokedUsers().add([7]);
   revokedUsers().revokeTokens(8, START);
+  createSignOuts(service.database, () => START / 10).add(['a'.repeat(64)]);
   service.database.prepare('VACUUM INTO ?').run(newerFile);
   restoreRecords({ file, newerFile, keepsAccounts, assignedUids: [], now: START / 10 });
   using restored = openRecords(file);
   expect(createRevokedUsers(restored, () => START / 10).revokedAt(7) > 0).toBe(keepsAccounts);
   expect(createRevokedUsers(restored, () => START / 10).revokedBefore(8)).toBe(keepsAccounts ? START : 0);
+  expect(createSignOuts(restored, () => START / 10).has('a'.repeat(64))).toBe(keepsAccounts);
 });
 
 test('a revocation time only rises, survives a restart, and is forgotten once no token can be left', () => {

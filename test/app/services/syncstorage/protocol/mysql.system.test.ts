@@ -85,7 +85,10 @@ test.each([
 test('an interrupted setup resumes, and a finished one changes nothing', async () => {
   await sql('delete from versions');
   await sql('drop table batchRecords');
-  expect([await setUp(), await setUp()]).toEqual([['0001-records', '0002-owners', '0003-leases'], []]);
+  expect([await setUp(), await setUp()]).toEqual([
+    ['0001-records', '0002-owners', '0003-leases', '0004-sign-outs'],
+    [],
+  ]);
 });
 
 test('simultaneous reads of info/collections each get their own collections and revocation', async () => {

@@ -15,6 +15,7 @@ import { quotaCases } from './quota-cases.ts';
 import { readingCases } from './reading-cases.ts';
 import { recordsCases } from './records-cases.ts';
 import { routesCases } from './routes-cases.ts';
+import { signOutCases } from './sign-out-cases.ts';
 import { trapsCases } from './traps-cases.ts';
 import { writingCases } from './writing-cases.ts';
 
@@ -32,6 +33,7 @@ export function describeProtocol(open: OpenService): void {
   describe('reading', () => readingCases(open));
   describe('records', () => recordsCases(open));
   describe('routes', () => routesCases(open));
+  describe('sign-out', () => signOutCases(open));
   describe('traps', () => trapsCases(open));
   describe('writing', () => writingCases(open));
 }
