@@ -261,7 +261,10 @@ interface SessionOperations {
     storedId: Hex,
     options: { lastAccessAt: number; userAgent: string | null; syncedAt?: number },
   ): Promise<void>;
-  /** Revokes a session, and deletes its device and the device's messages. Idempotent. */
+  /**
+   * Revokes a session, and deletes its device and the device's messages. Idempotent. No session is revoked without its
+   * `sessionSignOutEvent`. On Cassandra the event is written first, so a failed call may leave only the event.
+   */
   killSession(storedId: Hex, options: { deadAt: number }): Promise<void>;
 }
 
@@ -303,7 +306,7 @@ interface DeviceOperations {
     | { outcome: 'session-has-device'; deviceId: Hex }
     | { outcome: 'dead-session' }
   >;
-  /** Atomically deletes the device and revokes its session. Also deletes the device's messages. */
+  /** Atomically deletes the device and revokes its session. Otherwise like `killSession`. */
   killDevice(device: { uid: Hex; id: Hex }, options: { deadAt: number }): Promise<'destroyed' | 'unknown-device'>;
 
   /**

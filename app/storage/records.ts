@@ -181,14 +181,23 @@ export interface TokenWithAccount<Token> {
 
 /**
  * An entry in the feed, a region's log of account events. Other systems, such as the token server, read the feed to
- * keep their data about accounts current. Events of the kind `security` are only used to recover from a restore.
+ * keep their data about accounts current. Events of the kind `security` are not published: they serve to
+ * recover from a restore, or tell the storage service of a sign-out.
  */
 export interface AccountEvent {
   readonly kind: 'verified' | 'login' | 'reset' | 'passwordChange' | 'delete' | 'security';
   readonly uid: Hex;
   readonly at: number;
-  /** Any of `email`, `locale`, `service`, `deviceCount`, `userAgent` and `generation`; or `sealed` for `security`. */
+  /** Any of `email`, `locale`, `service`, `deviceCount`, `userAgent` and `generation`; or, for `security`, `sealed` or `sessionId`. */
   readonly details: Readonly<Record<string, string | number | null>>;
+}
+
+/** Reports that a session or refresh token is revoked. Its `reason` keeps it out of the journal. */
+export function sessionSignOutEvent(
+  { uid, storedId }: Pick<SessionRecord, 'uid' | 'storedId'>,
+  at: number,
+): AccountEvent {
+  return { kind: 'security', uid, at, details: { reason: 'sign-out', sessionId: storedId } };
 }
 
 /** An event with its cursor in the feed. */

@@ -11,6 +11,7 @@ import type { AccountReader, AccountStore } from '../ports.ts';
 import { claimOfToken, findRow, readRow } from './claims.ts';
 import type { CassandraClient, Row } from './client.ts';
 import { deviceValues, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';
+import type { EventFeed } from './events.ts';
 import { SESSION_SECONDS } from './lifetimes.ts';
 import { afterPartialWrite, operationDeadline, requesterFor, type StoreContext } from './operation.ts';
 import {
@@ -23,11 +24,11 @@ import {
   type StoredSession,
   toStoredSession,
 } from './session-device.ts';
-import { markDeviceDead, markSessionDead, removeFromSessionIndex, setDeviceOfSession } from './session-operations.ts';
+import { markDeviceDead, removeFromSessionIndex, revokeSession, setDeviceOfSession } from './session-operations.ts';
 import { STATEMENTS } from './statements.ts';
 
 type DeviceOperations = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
-type DeviceContext = StoreContext & { readonly reader: Pick<AccountReader, 'devicesOf'> };
+type DeviceContext = StoreContext & { readonly reader: Pick<AccountReader, 'devicesOf'>; readonly feed: EventFeed };
 type Operation<Name extends keyof DeviceOperations> = (
   context: DeviceContext,
   ...parameters: Parameters<DeviceOperations[Name]>
@@ -103,14 +104,14 @@ const updateDevice: Operation<'updateDevice'> = async (context, { sessionStoredI
 };
 
 const killDevice: Operation<'killDevice'> = async (context, { uid, id }, { deadAt }) => {
-  const { client } = context;
+  const { client, feed } = context;
   const deadline = operationDeadline(context);
   const attached = await findLiveDevice(context, { uid, id });
   if (attached === undefined) return 'unknown-device';
   const { session } = attached;
   // Revoke the session first, which also hides the device. If the device were marked first, a retry could no longer
   // find its session.
-  await markSessionDead(client, session.storedId, deadAt);
+  await revokeSession(client, feed, { uid, storedId: session.storedId, deadAt });
   await afterPartialWrite(
     Promise.all([markDeviceDead(client, attached.device, deadAt), removeFromSessionIndex(client, session)]),
   );
@@ -120,7 +121,7 @@ const killDevice: Operation<'killDevice'> = async (context, { uid, id }, { deadA
     'session_stored_id',
   );
   if (currentSessionId !== '' && currentSessionId !== session.storedId)
-    await afterPartialWrite(markSessionDead(client, currentSessionId, deadAt));
+    await afterPartialWrite(revokeSession(client, feed, { uid, storedId: currentSessionId, deadAt }));
   const wonRace = await afterPartialWrite(endAttachment(context, { session, deviceId: id, deadline, deadAt }));
   return wonRace ? 'destroyed' : 'unknown-device';
 };

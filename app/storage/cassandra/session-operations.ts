@@ -4,7 +4,7 @@
  */
 
 import type { AccountStore } from '../ports.ts';
-import type { SessionRecord } from '../records.ts';
+import { type SessionRecord, sessionSignOutEvent } from '../records.ts';
 import { readRow } from './claims.ts';
 import type { CassandraClient, Row } from './client.ts';
 import { DEVICE, liveDeviceRecord, numberOf, sessionRecord, sessionValues, textOf } from './columns.ts';
@@ -49,8 +49,8 @@ export function createSessionOperations(context: StoreContext, feed: EventFeed):
     killSession: async (storedId, { deadAt }) => {
       const session = sessionRecord(await readRow(client, STATEMENTS.readSession, { stored_id: storedId }));
       if (session !== undefined && session.deadAt !== null) return;
-      await markSessionDead(client, storedId, deadAt);
-      if (session === undefined) return;
+      if (session === undefined) return markSessionDead(client, storedId, deadAt);
+      await revokeSession(client, feed, { uid: session.uid, storedId, deadAt });
       await afterPartialWrite(destroySessionDevice(client, session, deadAt));
       await afterPartialWrite(removeFromSessionIndex(client, session));
     },
@@ -131,6 +131,16 @@ export async function setDeviceOfSession(
   const pointer = { stored_id: storedId, device_id: deviceId };
   await client.write(STATEMENTS.setDeviceIdInSession, { ...pointer, written_at: writtenAt, seconds: SESSION_SECONDS });
   return writtenAt;
+}
+
+/** Writes the event first, because a retry cannot tell whether a session that is already revoked has its event. */
+export async function revokeSession(
+  client: CassandraClient,
+  feed: EventFeed,
+  { uid, storedId, deadAt }: { uid: string; storedId: string; deadAt: number },
+): Promise<void> {
+  await feed.prepare([sessionSignOutEvent({ uid, storedId }, deadAt)])();
+  await afterPartialWrite(markSessionDead(client, storedId, deadAt));
 }
 
 export function markSessionDead(client: CassandraClient, storedId: string, deadAt: number): Promise<void> {

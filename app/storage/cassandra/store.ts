@@ -65,7 +65,7 @@ export function createCassandraStore({
     ...lifecycle,
     ...createSessionOperations(context, feed),
     ...createTokenOperations(context, reader),
-    ...createDeviceOperations({ ...context, reader }),
+    ...createDeviceOperations({ ...context, reader, feed }),
     ...createDeviceCommandOperations(context),
     ...createLimitOperations(context),
     ...createMailOperations(context),

@@ -3,7 +3,9 @@
 import type { Transaction } from 'kysely';
 import { DEVICES_MAX } from '../account-limits.ts';
 import type { AccountStore } from '../ports.ts';
+import { sessionSignOutEvent } from '../records.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
+import { appendEvents } from './events.ts';
 import type { Tables } from './schema.ts';
 import { createTransactionRunner } from './unavailable.ts';
 
@@ -13,13 +15,19 @@ type InTransaction<Operation> = Operation extends (...parameters: infer Paramete
   ? (transaction: Transaction<Tables>, ...parameters: Parameters) => Result
   : never;
 
-export function createDeviceOperations({ connection }: SqlStoreContext): DeviceOperations {
-  const { withLock } = createTransactionRunner(connection);
+export function createDeviceOperations(context: SqlStoreContext): DeviceOperations {
+  const { withLock } = createTransactionRunner(context.connection);
   return {
     registerDevice: (device) => withLock(['account', device.uid], (transaction) => registerDevice(transaction, device)),
     updateDevice: (device) => withLock(['account', device.uid], (transaction) => updateDevice(transaction, device)),
-    killDevice: (device, options) =>
-      withLock(['account', device.uid], (transaction) => killDevice(transaction, device, options)),
+    killDevice: ({ uid, id }, { deadAt }) =>
+      withLock(['account', uid], async (transaction) => {
+        const storedId = await findSession(transaction, { uid, id });
+        if (storedId === undefined) return 'unknown-device';
+        await deleteDevice(transaction, { uid, id });
+        await revokeSession(transaction, context, { uid, storedId, deadAt });
+        return 'destroyed';
+      }),
   };
 }
 
@@ -50,18 +58,20 @@ const updateDevice: InTransaction<DeviceOperations['updateDevice']> = async (tra
   return { outcome: 'updated' };
 };
 
-const killDevice: InTransaction<DeviceOperations['killDevice']> = async (transaction, { uid, id }, { deadAt }) => {
-  const sessionStoredId = await findSession(transaction, { uid, id });
-  if (sessionStoredId === undefined) return 'unknown-device';
-  await deleteDevice(transaction, { uid, id });
-  await transaction
+/** Marks a session as revoked, and adds its event, unless it is revoked already. */
+export async function revokeSession(
+  transaction: Transaction<Tables>,
+  context: SqlStoreContext,
+  { uid, storedId, deadAt }: { uid: string; storedId: string; deadAt: number },
+): Promise<void> {
+  const { numUpdatedRows } = await transaction
     .updateTable('sessions')
     .set({ deadAt })
-    .where('storedId', '=', sessionStoredId)
+    .where('storedId', '=', storedId)
     .where('deadAt', 'is', null)
-    .execute();
-  return 'destroyed';
-};
+    .executeTakeFirst();
+  if (numUpdatedRows > 0n) await appendEvents(transaction, context, [sessionSignOutEvent({ uid, storedId }, deadAt)]);
+}
 
 /** Deletes a device and its queued messages. */
 export async function deleteDevice(

@@ -3,7 +3,7 @@
 import type { AccountStore } from '../ports.ts';
 import { isReplacedByNext } from '../records.ts';
 import { createBatchedInsert } from './batched-insert.ts';
-import { deleteDevice } from './device-operations.ts';
+import { deleteDevice, revokeSession } from './device-operations.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
@@ -58,12 +58,7 @@ export function createTokenOperations(context: SqlStoreContext): TokenOperations
           .executeTakeFirst();
         if (session === undefined) return;
         await context.connection.lock(transaction, ['account', session.uid]);
-        await transaction
-          .updateTable('sessions')
-          .set({ deadAt })
-          .where('storedId', '=', storedId)
-          .where('deadAt', 'is', null)
-          .execute();
+        await revokeSession(transaction, context, { uid: session.uid, storedId, deadAt });
         const device = await transaction
           .selectFrom('devices')
           .select(['uid', 'id'])

@@ -71,6 +71,21 @@ test('a user stores a record, and deletes the account in the second region', asy
   await clients.deleteAccount(SECOND_REGION, deletedUser);
 });
 
+test('a device that is signed out in the second region reads nothing through either region, unlike the other device', async () => {
+  const user = await clients.signUp(SECOND_REGION);
+  await clients.storeRecord(SECOND_REGION, user);
+  const withLostDevice = { ...user, lost: await clients.addDevice(FIRST_REGION, user) };
+  const expectReads = (region: string, statuses: number[]) =>
+    eventually(async () => expect(await clients.readAsLostDevice(region, withLostDevice)).toEqual(statuses), RETRIES);
+  await expectReads(FIRST_REGION, [200, 200]);
+  await clients.signOutOthers(SECOND_REGION, user);
+  await clients.storeRecord(SECOND_REGION, user);
+  for (const region of [FIRST_REGION, SECOND_REGION]) {
+    await expectReads(region, [401, 401]);
+    expect(await clients.readRecord(region, user)).toMatchObject({ payload: user.email });
+  }
+});
+
 test('two Firefoxes, one near each region, sync a bookmark and a password', async () => {
   const account = { accountsUrl: ACCOUNTS_URL, user: await clients.signUp(FIRST_REGION) };
   east = await startDevice(rehearsal, { ...account, region: FIRST_REGION });

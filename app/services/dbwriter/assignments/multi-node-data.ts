@@ -12,6 +12,7 @@ import {
   type AccountUsers,
   type ConnectToStorage,
   callNode,
+  createNodeSignOut,
   deleteOnNode,
   findAccountUsers,
   findOwnUsers,
@@ -89,6 +90,9 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
     },
     revokeTokens: async (uid, generation) => {
       await Promise.all(revocations.map((revokeTokens) => revokeTokens(uid, generation)));
+    },
+    signOut: async (sessionIds) => {
+      await Promise.all(nodes.map(({ storage }) => createNodeSignOut(storage)(sessionIds)));
     },
   };
 }

@@ -25,6 +25,8 @@ export interface SyncData {
   delete(uid: string): Promise<boolean>;
   /** Revokes the storage tokens of earlier generations. External storage nodes are skipped. */
   revokeTokens(uid: string, generation: number): Promise<void>;
+  /** Revokes the tokens of these sessions on every node, because their users may get a uid on any of them. */
+  signOut(sessionIds: readonly string[]): Promise<void>;
 }
 
 interface SyncDataOptions {
@@ -61,7 +63,12 @@ export function createSyncData(options: SyncDataOptions): SyncData {
         for (const user of [...current, ...unassigned]) await client.revokeTokens([user], generation);
       });
     },
+    signOut: createNodeSignOut(storage),
   };
+}
+
+export function createNodeSignOut(storage: ConnectToStorage): SyncData['signOut'] {
+  return (sessionIds) => callNode(storage, (client) => client.signOut(sessionIds));
 }
 
 export async function findAccountUsers(

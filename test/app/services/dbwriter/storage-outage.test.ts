@@ -10,14 +10,15 @@ import { summarizeAll } from '../../../../app/services/dbwriter/operator/summary
 import { openStorageClient } from '../../../../app/services/dbwriter/storage-client.ts';
 import type { UserLookupResult } from '../../../../app/storage/assignment-ports.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
+import { OPERATOR } from '../../../../app/storage/ports.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { openStoreFixture, SILENT, type StoreFixture } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { startZones } from '../../../support/zones.ts';
-import { accountOf, passwordOf } from '../../storage/records.ts';
+import { accountOf, passwordOf, sessionOf } from '../../storage/records.ts';
 
 const hang = () => new Promise<never>(() => undefined);
-const HANGING: SyncData = { measure: hang, delete: hang, revokeTokens: hang };
+const HANGING: SyncData = { measure: hang, delete: hang, revokeTokens: hang, signOut: hang };
 const ACCOUNTS = Array.from({ length: 30 }, (_, index) => accountOf(index + 1));
 
 let fixture: StoreFixture;
@@ -26,6 +27,14 @@ beforeEach(async () => {
   for (const account of ACCOUNTS) await fixture.store.createAccount(account, { replacesUid: undefined, events: [] });
 });
 afterEach(() => fixture.close());
+
+test('a sign-out waits neither for storage nor for a timer', () =>
+  withFakeTimers(async () => {
+    const session = sessionOf(1, accountOf(1));
+    await fixture.store.createSession(session, { normalizedEmail: '', events: [] });
+    await withTokenRevocation(fixture.store, HANGING, SILENT).killSession(session.storedId, { deadAt: 5 });
+    expect((await fixture.store.sessionWithAccount(session.storedId, OPERATOR))?.token.deadAt).toBe(5);
+  }));
 
 test('on a cluster, a new password waits neither for storage nor for a timer', () =>
   withFakeTimers(async () => {

@@ -1,4 +1,4 @@
-/** A new generation revokes the account's tokens at a real storage service. */
+/** A new generation revokes the account's tokens at a real storage service, and a sign-out those of its session. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { credentialValidAt } from '../../../../app/domain/assignments/token-payload.ts';
@@ -10,11 +10,12 @@ import {
   withTokenRevocation,
 } from '../../../../app/services/dbwriter/assignments/token-revocation.ts';
 import { createStorageClient } from '../../../../app/services/syncstorage/client.ts';
+import { toJournalEntries } from '../../../../app/storage/journal/entries.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { addAccount, assignUser, EMPTY_STORES, type OpenedStore } from '../../../support/stores.ts';
-import { passwordOf } from '../../storage/records.ts';
+import { deviceOf, passwordOf, sessionOf } from '../../storage/records.ts';
 import { NODE, openStorageService, type StorageService } from '../syncstorage/support/storage-service.ts';
 
 const CALLS = { url: 'http://127.0.0.1:8000', secrets: { current: { id: 'dbwriter-1', key: 'ef'.repeat(32) } } };
@@ -95,5 +96,41 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     expect(await statuses(issued(ana.generation, now))).toEqual([200, 200, 200]);
     isDown = false;
     await untilRevoked();
+  });
+
+  const signIn = async (number: number) => {
+    const session = sessionOf(number, ana, { lastAccessAt: now });
+    await opened.store.createSession(session, { normalizedEmail: ana.normalizedEmail, events: [] });
+    return session;
+  };
+  const untilSignedOut = (sid: string) => until('the sign-out', async () => (await statuses({ sid }))[0] === 401);
+
+  test("a sign-out reaches storage without the relay, and spares the user's other sessions", async () => {
+    const lost = await signIn(1);
+    const kept = await signIn(2);
+    await withTokenRevocation(opened.store, syncData, SILENT).killSession(lost.storedId, { deadAt: now });
+    await untilSignedOut(lost.storedId);
+    expect(await statuses({ sid: kept.storedId })).toEqual([200, 200, 200]);
+  });
+
+  test("more sign-outs than a call takes, and a device's removal, are delivered after a storage outage", async () => {
+    isDown = true;
+    const store = withTokenRevocation(opened.store, syncData, SILENT);
+    const withDevice = await signIn(1);
+    const kept = await signIn(2);
+    const lost = [];
+    for (let number = 3; number <= 203; number += 1) lost.push((await signIn(number)).storedId);
+    for (const storedId of lost) await store.killSession(storedId, { deadAt: now });
+    const device = deviceOf(1, withDevice);
+    await store.registerDevice(device);
+    expect(await store.killDevice(device, { deadAt: now })).toBe('destroyed');
+    await using cleanup = new AsyncDisposableStack();
+    cleanup.defer(startRevocationRelay(syncData, { store: opened.store, now: Date.now, log: SILENT, intervalMs: 10 }));
+    expect(await statuses({ sid: withDevice.storedId })).toEqual([200, 200, 200]);
+    isDown = false;
+    for (const sid of [...lost, withDevice.storedId]) await untilSignedOut(sid);
+    expect(await statuses({ sid: kept.storedId })).toEqual([200, 200, 200]);
+    const events = (await store.eventsAfter(undefined, 1000)).filter(({ details }) => 'sessionId' in details);
+    expect([events.length, toJournalEntries(events)]).toEqual([202, []]);
   });
 });

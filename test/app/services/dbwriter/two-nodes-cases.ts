@@ -11,6 +11,7 @@ import type { Store } from '../../../../app/storage/open.ts';
 import { until } from '../../../../tools/waiting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { assignUser, findUser, type OpenedStore } from '../../../support/stores.ts';
+import { sessionOf } from '../../storage/records.ts';
 import { addUser, EAST, openNode, openTwoNodes, WEST } from './two-nodes.ts';
 
 const service = 'sync-1.5';
@@ -172,6 +173,22 @@ export function twoNodeCases(open: () => Promise<OpenedStore>): void {
     system.routeEastTo(system.east);
     await runAfter(2 * HOUR_MS);
     expect(await eve.read()).toBe(401);
+  });
+
+  test('a sign-out reaches every node, so that a move of its user does not end it', async () => {
+    const session = sessionOf(1, eve.account);
+    await store.createSession(session, { normalizedEmail: eve.account.normalizedEmail, events: [] });
+    await store.killSession(session.storedId, { deadAt: Date.now() });
+    await runAfter(0);
+    await system.drainEast();
+    const { uid } = await eve.signIn();
+    const read = (node: typeof system.east, userId: number, sid: string) =>
+      node.recordOf(userId, eve.email, sid).read();
+    expect([
+      await read(system.east, eve.uid, session.storedId),
+      await read(system.west, uid, session.storedId),
+      await read(system.west, uid, sessionOf(2, eve.account).storedId),
+    ]).toEqual([401, 401, 404]);
   });
 
   test('a 409 from a service with another public URL confirms nothing', async () => {

@@ -57,8 +57,8 @@ export async function openNode(node: string, cleanup: AsyncDisposableStack, inte
       return createStorageClient(caller);
     },
     /** Gives a uid's record to its owner, who has an old token. */
-    recordOf: (uid: number, email: string) => {
-      const token = tokenOf({ node, uid, fxa_uid: ownerOf(email), valid_at: 1 }, secret);
+    recordOf: (uid: number, email: string, sid?: string) => {
+      const token = tokenOf({ node, uid, fxa_uid: ownerOf(email), valid_at: 1, sid }, secret);
       const url = `/1.5/${uid}/storage/tabs/a`;
       const { host, hostname } = new URL(node);
       const send = async (method: 'GET' | 'PUT', payload?: object) => {
@@ -97,6 +97,7 @@ export async function addUser(store: Store, number: number, { node, recordOf }: 
   });
   return {
     ...record,
+    account,
     accountUid: account.uid,
     email,
     uid,

@@ -7,7 +7,7 @@ import { eventually } from '../../../../tools/waiting.ts';
 import { runConsole } from '../two-regions/helpers.ts';
 import { shellAfter } from '../two-regions/operator-shell.ts';
 import type { TestRehearsal } from '../two-regions/rehearsal.ts';
-import type { SyncingUser, UserAction } from './user.ts';
+import type { LostDevice, SyncingUser, UserAction } from './user.ts';
 
 /** A loaded host causes 503s. The pause keeps the retries below the rate limits. */
 export const RETRIES = { timeoutMs: 300_000, intervalMs: 10_000 };
@@ -56,6 +56,13 @@ export function usersOf(rehearsal: TestRehearsal, environment: string) {
       if (code !== 0) throw new Error(stderr);
       return JSON.parse(stdout);
     },
+    /** Signs in, and returns what that device could still use after its sign-out. */
+    addDevice: (region: string, { email, password }: Credentials) =>
+      eventually(() => act(region, { email, password }, 'describeDevice'), RETRIES) as Promise<LostDevice>,
+    signOutOthers: (region: string, user: SyncingUser) => eventually(() => act(region, user, 'signOutOthers'), RETRIES),
+    /** Also fails if the user's own session cannot get a token. */
+    readAsLostDevice: (region: string, user: SyncingUser & { lost: LostDevice }) =>
+      act(region, user, 'readAsLostDevice'),
     /** Turns on two-step authentication. @returns its secret. */
     enrollTotp: async (region: string, user: SyncingUser) => String(await act(region, user, 'enrollTotp')),
     deleteAccount: (region: string, user: Credentials) => eventually(() => act(region, user, 'deleteAccount'), RETRIES),

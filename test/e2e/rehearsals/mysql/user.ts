@@ -11,6 +11,8 @@ import { type Credentials, syncHeaders } from '../../../../tools/rehearse/journe
 import { enroll, totpCode } from '../../../support/authenticator.ts';
 import { callStorageNode } from '../../../support/storage-node.ts';
 
+const RECORD_PATH = '/storage/notes/first';
+
 export type UserAction = keyof typeof actions;
 
 export interface SyncingUser extends Credentials {
@@ -19,8 +21,15 @@ export interface SyncingUser extends Credentials {
   readonly syncUid: number;
 }
 
+/** What a device keeps after its sign-out: a storage token, and the request for another one. */
+export interface LostDevice {
+  readonly token: Parameters<typeof callStorageNode>[0];
+  readonly headers: Record<string, string>;
+}
+
 const [zone, json = '', action = 'describe'] = process.argv.slice(2);
-const user: (Credentials | SyncingUser) & { readonly totpSecret?: string } = JSON.parse(json);
+const user: (Credentials | SyncingUser) & { readonly totpSecret?: string; readonly lost?: LostDevice } =
+  JSON.parse(json);
 const { email, password, totpSecret } = user;
 const tokensUrl = `https://tokens.${zone}/1.0/sync/1.5`;
 const client = createAccountsClient({ url: `https://accounts.${zone}`, retriesMax: 0 });
@@ -36,6 +45,15 @@ const actions = {
   describe: () => ({ email, password, sessionToken, kB, syncUid: token.uid }),
   storeRecord: () => requestRecord({ method: 'PUT', body: JSON.stringify({ payload: email }) }),
   readRecord: () => requestRecord({ method: 'GET' }),
+  describeDevice: (): LostDevice => ({ token, headers }),
+  signOutOthers: async () => (await client.endOtherClients(sessionToken)) ?? null,
+  /** @returns the statuses of the lost device's reads, with its old token and with a new one */
+  readAsLostDevice: async () => {
+    const { token: oldToken, headers: lostHeaders } = user.lost as LostDevice;
+    const newToken = (await (await fetch(tokensUrl, { headers: lostHeaders })).json()) as typeof token;
+    const read = async (used: LostDevice['token']) => (await callStorageNode(used, { path: RECORD_PATH })).status;
+    return [await read(oldToken), await read(newToken)];
+  },
   enrollTotp: async () => (await enroll(client, sessionToken)).secret,
   deleteAccount: async () => {
     await client.destroyAccount({ email, password, sessionToken });
@@ -45,7 +63,7 @@ const actions = {
 console.log(JSON.stringify(await actions[action as UserAction]()));
 
 async function requestRecord(request: { readonly method: string; readonly body?: string }) {
-  const record = { path: '/storage/notes/first', headers: { 'content-type': 'application/json' } };
+  const record = { path: RECORD_PATH, headers: { 'content-type': 'application/json' } };
   const { status, body } = await callStorageNode(token, { ...record, ...request });
   if (status !== 200) throw new Error(`${token.api_endpoint} returned ${status}: ${JSON.stringify(body)}`);
   return body;
