@@ -101,6 +101,20 @@ export function syncDataCases(on: OpenedPages): void {
     STEP_MS,
   );
 
+  test(
+    'warn after a sign-out that an external node keeps serving the device',
+    async () => {
+      const { email } = await newAccount();
+      const json = { isStoredHere: false, collections: {} };
+      await on.context.route('**/account/sync_data', (route) => route.fulfill({ json }));
+      await signIn(email);
+      await on.shown().getByText('Another service stores what you sync').waitFor();
+      await on.page.locator('#sign-out-others').click();
+      await on.status('are signed out. A signed-out device can still sync for some hours');
+    },
+    STEP_MS,
+  );
+
   test.each([
     [
       'the data is on an external node',

@@ -76,6 +76,11 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', presentUser.email);
   };
 
+  /** Whether the user's storage node is an external one, which does not learn of sign-outs. */
+  let isStoredElsewhere = false;
+  const signOutMessage = (result: 'signedOutThere' | 'signedOutElsewhere'): string =>
+    isStoredElsewhere ? `${message(result)} ${message('syncsForHours')}` : message(result);
+
   const showAccount = async (): Promise<void> => {
     await withSession(async (displayedUser) => {
       const { sessionToken } = displayedUser;
@@ -85,7 +90,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
         withSession(async (user) => {
           await client.endAttachedClient(user.sessionToken, attachedClient);
           await showAccount();
-          return `${message('signedOutThere')} ${message('syncsForHours')}`;
+          return signOutMessage('signedOutThere');
         }),
       );
       show('signed-in');
@@ -97,7 +102,11 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       void client
         .syncData(sessionToken)
         .catch(() => undefined)
-        .then((syncData) => isCurrent(displayedUser) && showSyncData(syncData));
+        .then((syncData) => {
+          if (!isCurrent(displayedUser)) return;
+          isStoredElsewhere = syncData === undefined ? isStoredElsewhere : !syncData.isStoredHere;
+          showSyncData(syncData);
+        });
       return '';
     });
   };
@@ -164,7 +173,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     withSession(async (user) => {
       await client.endOtherClients(user.sessionToken);
       await showAccount();
-      return `${message('signedOutElsewhere')} ${message('syncsForHours')}`;
+      return signOutMessage('signedOutElsewhere');
     }),
   );
 
