@@ -45,7 +45,9 @@ export const INTERNAL_LIMITS = {
    */
   bytes: 16 * MIB,
   userBytes: 6 * MIB,
-  /** Collections per user. Firefox uses 13. */
+  /** What the essential collections may store beyond the quota. This holds about 13,000 logins. */
+  reserveBytes: 10 * MIB,
+  /** Collections per user, unless a further one is essential. Firefox uses 13. */
   userCollections: 100,
   /** Uncommitted batches per user. An interrupted sync leaves a batch behind for two hours. */
   userBatches: 200,

@@ -22,6 +22,9 @@ export const SHORT_ID_BYTES = 16;
  */
 export const ID_BYTE_COST = 5;
 
+/** No device syncs without the last three, and a password that is refused exists on one device only. */
+export const ESSENTIAL_COLLECTIONS: readonly string[] = ['passwords', 'meta', 'crypto', 'clients'];
+
 /** The size of a batch. A record that was sent twice counts twice. */
 export interface BatchSize {
   readonly records: number;
@@ -101,6 +104,7 @@ interface UploadState {
   /** Undefined unless the upload names an open batch of this user and collection. */
   readonly batch: BatchSize | undefined;
   readonly added: BatchSize;
+  readonly collection: string;
   readonly isNewCollection: boolean;
   countCollections(): number;
   countBatches(): number;
@@ -119,19 +123,27 @@ export function checkUpload(upload: Upload, state: UploadState): void {
     throw badRequest(`the batch has ${records} records and ${bytes} bytes, which exceeds the limit`, 'tooLarge');
   if (batch === undefined && !upload.isLast && state.countBatches() >= userBatches)
     throw unavailable(`the user has ${userBatches} uncommitted batches; each expires after two hours`);
-  if (state.isNewCollection && state.countCollections() >= userCollections)
+  const isLimited = state.isNewCollection && !ESSENTIAL_COLLECTIONS.includes(state.collection);
+  if (isLimited && state.countCollections() >= userCollections)
     throw overQuota(`the user would have more than ${userCollections} collections`);
 }
 
-interface QuotaState extends Pick<UploadState, 'batch' | 'added'> {
+interface QuotaState extends Pick<UploadState, 'collection' | 'batch' | 'added'> {
   /** How far the upload would exceed the quota if it replaced nothing. */
   readonly excessBytes: number;
   /** What the upload and its batch would free by replacing stored records. */
   readonly replacedBytes: number;
+  /** What the essential collections and their open batches store. */
+  readonly essentialBytes: number;
 }
 
 /** Needed only if `excessBytes` is positive. @throws StorageRefused 403 */
-export function checkQuota({ isLast }: Upload, { batch, added, excessBytes, replacedBytes }: QuotaState): void {
+export function checkQuota({ isLast }: Upload, state: QuotaState): void {
+  const { collection, batch, added, replacedBytes, essentialBytes } = state;
+  // Other collections never use up the reserve, even if they exceed a quota that was lowered.
+  const excessBytes = ESSENTIAL_COLLECTIONS.includes(collection)
+    ? Math.min(state.excessBytes, essentialBytes + bytesOnDisk(added)) - INTERNAL_LIMITS.reserveBytes
+    : state.excessBytes;
   const uploadedBytes = (batch === undefined ? 0 : bytesOnDisk(batch)) + bytesOnDisk(added);
   // Allow writes that do not increase usage, so that a user can still update records after the quota is lowered.
   const increasesUsage = !isLast || uploadedBytes > replacedBytes;

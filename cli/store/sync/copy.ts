@@ -76,7 +76,7 @@ function warnAboutQuota({ syncExport, quotaMiB, onNotice }: CopyContext): void {
   const usersOverQuota = syncExport.countUidsOver(quotaMiB * MIB);
   if (usersOverQuota === 0) return;
   onNotice(
-    `Sync users over the quota of ${quotaMiB} MiB: ${usersOverQuota}. They keep their data, but cannot add more until you raise sync.quotaMiB`,
+    `Sync users over the quota of ${quotaMiB} MiB: ${usersOverQuota}. They keep their data, but can add only passwords until you raise sync.quotaMiB`,
   );
 }
 

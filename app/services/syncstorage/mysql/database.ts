@@ -6,7 +6,7 @@ import type { Log } from '../../../platform/log/log.ts';
 import type { PreparedQuery } from '../../../storage/mysql/driver.ts';
 import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
-import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../rules.ts';
+import { ESSENTIAL_COLLECTIONS, ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../rules.ts';
 import type { WriteSlots } from './write-slots.ts';
 
 /** These two limits keep a statement that copies or deletes records far below its timeout. */
@@ -25,6 +25,17 @@ export function storedBytesSql(locking = ''): string {
   const sumOf = (table: string, index: string) =>
     `(select ${DISK_BYTES} from ${table} force index (${index}) where uid = u.uid ${locking})`;
   return `${sumOf('collections', 'primary')} + ${sumOf('batches', 'batchesByUser')}`;
+}
+
+/** The part of a user's quota usage that belongs to the essential collections. */
+export async function readEssentialBytes(database: Database, uid: number): Promise<number> {
+  const [row] = await query<{ bytes: number }>(
+    database,
+    `select (select ${DISK_BYTES} from collections where uid = ? and name in (?))
+       + (select ${DISK_BYTES} from batches force index (batchesByUser) where uid = ? and collection in (?)) as bytes`,
+    [uid, ESSENTIAL_COLLECTIONS, uid, ESSENTIAL_COLLECTIONS],
+  );
+  return row?.bytes ?? 0;
 }
 
 export interface Context {

@@ -96,6 +96,7 @@ export function decideUpload(
     lastModified,
     batch: user.batch ?? undefined,
     added,
+    collection: target.collection,
     isNewCollection: user.collection === null,
     countCollections: () => user.collectionCount ?? Number.POSITIVE_INFINITY,
     countBatches: () => user.batchCount ?? Number.POSITIVE_INFINITY,

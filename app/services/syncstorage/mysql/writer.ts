@@ -10,7 +10,7 @@ import type { Caller, Deletion, LeaseUpdate, Precondition, Target, Upload, Uploa
 import { type BatchSize, bytesOnDisk, changesLease, checkLease, checkQuota, checkToken, newBatchId } from '../rules.ts';
 import { applyBatch, expireBatches, growBatch, measureReplaced, stageRecords } from './batches.ts';
 import { reclaim } from './cleaner.ts';
-import { type Context, idsOf, LARGE_BYTES, query } from './database.ts';
+import { type Context, idsOf, LARGE_BYTES, query, readEssentialBytes } from './database.ts';
 import { decideUpload, decideWrite, type UploadDecision, type UserState, type UserUpload } from './decisions.ts';
 import { deleteRecords, finishWrites, type Write, writeRecords } from './records.ts';
 import { tryReplaceRecord } from './replace-record.ts';
@@ -120,8 +120,9 @@ async function ensureSpace(
   if (excessBytes > 0) {
     const destination = { batch: upload.batch, collection: user.collection };
     const replacedBytes = await measureReplaced(transaction, changes, destination);
-    const batchSize = user.batch ?? undefined;
-    checkQuota(upload, { batch: batchSize, added, excessBytes, replacedBytes });
+    const essentialBytes = await readEssentialBytes(transaction, target.uid);
+    const batch = user.batch ?? undefined;
+    checkQuota(upload, { collection: target.collection, batch, added, excessBytes, replacedBytes, essentialBytes });
   }
   // Deleting a collection frees quota at once, but its records stay on disk until they are cleaned up. To bound disk
   // use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads help too.

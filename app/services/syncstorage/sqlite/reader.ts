@@ -10,7 +10,7 @@ import type {
   StoredRecord,
   UserCollection,
 } from '../ports.ts';
-import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES, SHORT_ID_BYTES } from '../rules.ts';
+import { ESSENTIAL_COLLECTIONS, ID_BYTE_COST, RECORD_OVERHEAD_BYTES, SHORT_ID_BYTES } from '../rules.ts';
 import { preparePageReader } from './lists.ts';
 
 /** Index entries that are counted in one step. */
@@ -33,6 +33,8 @@ export interface StorageReader {
   lastUpload(uid: number): number;
   /** The user's disk usage in bytes, including open batches. */
   storedBytes(uid: number): number;
+  /** The part of `storedBytes` that belongs to the essential collections. */
+  essentialBytes(uid: number): number;
   /** The bytes that the changes and their batch would free by replacing stored records. */
   replacedBytes(target: UserCollection, changes: readonly RecordChange[], batch: string | undefined): number;
   /** Reads one page of matching records. A page can end before `limit` is reached, to keep the query short. */
@@ -62,10 +64,12 @@ export function createStorageReader(database: DatabaseSync, now: () => number): 
     `SELECT max((SELECT max(modified) FROM records WHERE collection = number)) AS modified
      FROM collections WHERE uid = ? AND name NOT IN ('meta', 'crypto')`,
   );
-  const selectStoredBytes = database.prepare(
-    `SELECT ifnull(sum(bytes + records * ${RECORD_OVERHEAD_BYTES} + idBytes * ${ID_BYTE_COST}), 0) AS bytes FROM (
-       SELECT bytes, records, idBytes FROM collections WHERE uid = ?1
-       UNION ALL SELECT bytes, records, idBytes FROM batches WHERE uid = ?1)`,
+  const storedBytesSql = `SELECT ifnull(sum(bytes + records * ${RECORD_OVERHEAD_BYTES} + idBytes * ${ID_BYTE_COST}), 0) AS bytes
+    FROM (SELECT name, bytes, records, idBytes FROM collections WHERE uid = ?1
+      UNION ALL SELECT collection, bytes, records, idBytes FROM batches WHERE uid = ?1)`;
+  const selectStoredBytes = database.prepare(storedBytesSql);
+  const selectEssentialBytes = database.prepare(
+    `${storedBytesSql} WHERE name IN (${ESSENTIAL_COLLECTIONS.map((name) => `'${name}'`)})`,
   );
   // GROUP BY counts a record once even if it is in both the batch and the request.
   const selectReplacedBytes = database.prepare(
@@ -100,6 +104,7 @@ export function createStorageReader(database: DatabaseSync, now: () => number): 
     usage: (uid) => new Map(selectUsage.all(uid).map(({ name, bytes }) => [String(name), Number(bytes)])),
     lastUpload: (uid) => Number(selectLastUpload.get(uid)?.['modified'] ?? 0),
     storedBytes: (uid) => Number(selectStoredBytes.get(uid)?.['bytes']),
+    essentialBytes: (uid) => Number(selectEssentialBytes.get(uid)?.['bytes']),
     replacedBytes: (target, changes, batch = '') => {
       const changesJson = JSON.stringify(changes.map(({ id, payload }) => [id, payload === undefined ? 0 : 1]));
       return Number(selectReplacedBytes.get(changesJson, batch, findCollectionId(target))?.['bytes']);

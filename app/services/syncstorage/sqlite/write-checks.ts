@@ -20,7 +20,7 @@ export interface WriteCheckDependencies {
  */
 export function validateUpload(deps: WriteCheckDependencies, target: Target, upload: Upload): number {
   const { reader, batches, revoked, quotaBytes } = deps;
-  const { uid } = target;
+  const { uid, collection } = target;
   const { changes, recordId, restoresOver } = upload;
   const collectionModified = reader.collectionModified(target);
   // The precondition applies to the collection, unless the upload names a record or recovers logins.
@@ -36,6 +36,7 @@ export function validateUpload(deps: WriteCheckDependencies, target: Target, upl
     lastModified,
     batch: batchSize,
     added,
+    collection,
     isNewCollection: collectionModified === 0,
     countCollections: () => reader.collections(uid).length,
     countBatches: () => batches.count(uid),
@@ -46,7 +47,8 @@ export function validateUpload(deps: WriteCheckDependencies, target: Target, upl
   // An upload that seems to exceed the quota may still fit, because it frees the records that it replaces.
   if (excessBytes > 0) {
     const replacedBytes = reader.replacedBytes(target, changes, upload.batch);
-    checkQuota(upload, { batch: batchSize, added, excessBytes, replacedBytes });
+    const essentialBytes = reader.essentialBytes(uid);
+    checkQuota(upload, { collection, batch: batchSize, added, excessBytes, replacedBytes, essentialBytes });
   }
   return addedBytes;
 }

@@ -5,6 +5,7 @@ import type { OpenService, ProtocolService, SendRequest, StorageResponse } from 
 
 /** Each record counts as its payload plus 200 bytes. */
 const QUOTA = 10_000;
+const RESERVE = 10_485_760;
 const TWO_HOURS = 7_200_000;
 
 export function quotaCases(open: OpenService): void {
@@ -35,6 +36,33 @@ export function quotaCases(open: OpenService): void {
       await post([sized('b', 800)]),
     ];
     expect(responses.map(summarize)).toEqual(['403 14', '403 14', '403 14', 200]);
+  });
+
+  const put = async (collection: string, id: string, bytes: number) =>
+    summarize(await send('PUT', `/storage/${collection}/${id}`, { body: sized(id, bytes) }));
+
+  test.each(['passwords', 'meta', 'crypto', 'clients'])('a full quota does not block %s', async (collection) => {
+    await post([sized('a', 9800)]);
+    const started = await send('POST', `/storage/${collection}?batch=true`, { body: [sized('a', 600)] });
+    const { batch } = started.json as { batch: string };
+    const committed = await send('POST', `/storage/${collection}?batch=${batch}&commit=true`, { body: [] });
+    expect([summarize(started), summarize(committed), await put(collection, 'b', 600)]).toEqual([202, 200, 200]);
+    expect([await put('history', 'a', 0), await put('Passwords', 'a', 0)]).toEqual(['403 14', '403 14']);
+  });
+
+  test.each([
+    ['the quota is unused', 0, QUOTA],
+    ['other data fills the quota', QUOTA, 0],
+    ['other data exceeds a lowered quota by more than the reserve', 3 * RESERVE, 0],
+  ])('the essential collections and their batches share one reserve if %s', async (_name, otherBytes, freeBytes) => {
+    await post([]);
+    await put('clients', 'a', 0);
+    await send('POST', '/storage/passwords?batch=true', { body: [sized('a', 100)] });
+    // Simulates stored data. With the two records above, 1,000 bytes are left.
+    await service.sql(`UPDATE collections SET bytes = ${otherBytes} WHERE name = 'tabs'`);
+    await service.sql(`UPDATE collections SET bytes = ${RESERVE + freeBytes - 1500} WHERE name = 'clients'`);
+    expect([await put('passwords', 'b', 801), await put('passwords', 'b', 800)]).toEqual(['403 14', 200]);
+    expect([await put('crypto', 'keys', 0), await put('passwords', 'b', 800)]).toEqual(['403 14', 200]);
   });
 
   test('a record can be replaced by one of the same size through POST, PUT or a batch', async () => {
@@ -126,7 +154,7 @@ export function quotaCases(open: OpenService): void {
     expect(await service.sql(left)).toEqual([{ records: 0, collections: 1 }]);
   });
 
-  test('a user has at most 100 collections', async () => {
+  test('a user has at most 100 collections, and then only essential ones', async () => {
     const { batch } = (await begin([])).json as { batch: string };
     for (let index = 0; index < 100; index += 1) await send('POST', `/storage/c${index}`, { body: [] });
     const responses = [
@@ -135,8 +163,9 @@ export function quotaCases(open: OpenService): void {
       await post([], `?batch=${batch}&commit=true`),
       await send('PUT', '/storage/tabs/a', { body: {} }),
       await send('PUT', '/storage/c99/a', { body: {} }),
+      await send('PUT', '/storage/passwords/a', { body: {} }),
     ];
-    expect(responses.map(summarize)).toEqual(['403 14', '403 14', '403 14', '403 14', 200]);
+    expect(responses.map(summarize)).toEqual(['403 14', '403 14', '403 14', '403 14', 200, 200]);
     expect(summarize(await service.user(8)('PUT', '/storage/tabs/a', { body: {} }))).toBe(200);
   });
 
