@@ -49,8 +49,9 @@ export function createSessionOperations(context: StoreContext, feed: EventFeed):
     killSession: async (storedId, { deadAt }) => {
       const session = sessionRecord(await readRow(client, STATEMENTS.readSession, { stored_id: storedId }));
       if (session !== undefined && session.deadAt !== null) return;
-      if (session === undefined) return markSessionDead(client, storedId, deadAt);
-      await revokeSession(client, feed, { uid: session.uid, storedId, deadAt });
+      // A new session may not have reached this region yet. Its event needs no uid.
+      await revokeSession(client, feed, { uid: session?.uid ?? '', storedId, deadAt });
+      if (session === undefined) return;
       await afterPartialWrite(destroySessionDevice(client, session, deadAt));
       await afterPartialWrite(removeFromSessionIndex(client, session));
     },
