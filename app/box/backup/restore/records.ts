@@ -107,7 +107,7 @@ function openWithPresent({ file, present, isCopy }: RecordsRestore): DatabaseSyn
 
 function copyFromPresent(database: DatabaseSync, { isFolderNewer, isCopy, keepsAccounts, now }: RecordsRestore): void {
   if (isFolderNewer || isCopy) database.exec(COPY_OWNERS);
-  database.exec(`${COPY_DELETIONS}; ${COPY_KEPT}`);
+  database.exec(`${COPY_DELETIONS}; ${COPY_SIGN_OUTS}; ${COPY_KEPT}`);
   // Because of the triggers, SQLite first writes all of a statement's rows to a temporary file.
   const copyRecords = database.prepare(COPY_RECORDS_OF_USER);
   for (const { uid } of database.prepare('SELECT uid FROM kept').all()) copyRecords.run(uid ?? null);
@@ -133,8 +133,7 @@ const keepLatest = (table: string, time: string, condition = 'true') =>
  * take over that node's users. Keeps the later revocations, because their tokens may not have expired.
  */
 const FOLLOW_PRESENT_ACCOUNTS = `DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM present.addresses);
-  ${keepLatest('revokedUsers', 'revokedAt')}; ${keepLatest('revokedTokens', 'revokedBefore')};
-  INSERT OR REPLACE INTO main.signOuts SELECT * FROM present.signOuts`;
+  ${keepLatest('revokedUsers', 'revokedAt')}; ${keepLatest('revokedTokens', 'revokedBefore')}`;
 /** No timestamp is reused even if the clock is behind. */
 const COPY_URLS_AND_TIMESTAMPS = `
   INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM present.addresses ORDER BY present.addresses.rowid;
@@ -144,6 +143,7 @@ const HAS_NO_OTHER_OWNER = `uid NOT IN (
 /** The next restore must still find each deletion. */
 const COPY_DELETIONS = `${keepLatest('dataDeletions', 'deletedAt', HAS_NO_OTHER_OWNER)};
   ${keepLatest('dataDeletions', 'emptiedAt', HAS_NO_OTHER_OWNER)}`;
+const COPY_SIGN_OUTS = 'INSERT OR REPLACE INTO main.signOuts SELECT * FROM present.signOuts';
 /** A uid's owner comes from the same database as its data. Other owners are kept, so that their uids stay taken. */
 const COPY_OWNERS = `DELETE FROM main.owners WHERE uid IN kept;
   INSERT OR IGNORE INTO main.owners SELECT uid, owner FROM present.owners`;

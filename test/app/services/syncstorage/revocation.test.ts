@@ -111,20 +111,23 @@ test('a revocation frees the open batches of its uid, and is forgotten once no t
   expect([7, 8, 9].map((uid) => revokedUsers().revokedAt(uid) > 0)).toEqual([false, true, true]);
 });
 
-test.each([true, false])('a restore keeps later revocations if it keeps the accounts: %s', (keepsAccounts) => {
-  const folder = tempDir();
-  const file = join(folder, 'backup.sqlite');
-  const newerFile = join(folder, 'newer.sqlite');
-  revokedUsers().add([7]);
-  revokedUsers().revokeTokens(8, START);
-  createSignOuts(service.database, () => START / 10).add(['a'.repeat(64)]);
-  service.database.prepare('VACUUM INTO ?').run(newerFile);
-  restoreRecords({ file, newerFile, keepsAccounts, assignedUids: [], now: START / 10 });
-  using restored = openRecords(file);
-  expect(createRevokedUsers(restored, () => START / 10).revokedAt(7) > 0).toBe(keepsAccounts);
-  expect(createRevokedUsers(restored, () => START / 10).revokedBefore(8)).toBe(keepsAccounts ? START : 0);
-  expect(createSignOuts(restored, () => START / 10).has('a'.repeat(64))).toBe(keepsAccounts);
-});
+test.each([true, false])(
+  'a restore keeps later sign-outs, and later revocations if it keeps the accounts: %s',
+  (keepsAccounts) => {
+    const folder = tempDir();
+    const file = join(folder, 'backup.sqlite');
+    const newerFile = join(folder, 'newer.sqlite');
+    revokedUsers().add([7]);
+    revokedUsers().revokeTokens(8, START);
+    createSignOuts(service.database, () => START / 10).add(['a'.repeat(64)]);
+    service.database.prepare('VACUUM INTO ?').run(newerFile);
+    restoreRecords({ file, newerFile, keepsAccounts, assignedUids: [], now: START / 10 });
+    using restored = openRecords(file);
+    expect(createRevokedUsers(restored, () => START / 10).revokedAt(7) > 0).toBe(keepsAccounts);
+    expect(createRevokedUsers(restored, () => START / 10).revokedBefore(8)).toBe(keepsAccounts ? START : 0);
+    expect(createSignOuts(restored, () => START / 10).has('a'.repeat(64))).toBe(true);
+  },
+);
 
 test('a revocation time only rises, survives a restart, and is forgotten once no token can be left', () => {
   for (const time of [START, START - 1]) revokedUsers().revokeTokens(7, time);
