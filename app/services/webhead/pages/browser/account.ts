@@ -1,6 +1,6 @@
 /** The account page, where users sign in, sign up and manage their account. */
 
-import type { AccountsClient } from '../../../../client/client.ts';
+import type { AccountsClient, SyncData } from '../../../../client/client.ts';
 import { listClients } from './attached-clients.ts';
 import { runEmailChange } from './email-change.ts';
 import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
@@ -76,10 +76,11 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', presentUser.email);
   };
 
-  /** Whether the user's storage node is an external one, which does not learn of sign-outs. */
-  let isStoredElsewhere = false;
-  const signOutMessage = (result: 'signedOutThere' | 'signedOutElsewhere'): string =>
-    isStoredElsewhere ? `${message(result)} ${message('syncsForHours')}` : message(result);
+  /** Resolves to undefined if the request has failed. */
+  let latestSyncData: Promise<SyncData | undefined> | undefined;
+  /** An external storage node does not learn of sign-outs. */
+  const signOutMessage = async (result: 'signedOutThere' | 'signedOutElsewhere'): Promise<string> =>
+    (await latestSyncData)?.isStoredHere ? message(result) : `${message(result)} ${message('syncsForHours')}`;
 
   const showAccount = async (): Promise<void> => {
     await withSession(async (displayedUser) => {
@@ -99,14 +100,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
         .securityStatus(sessionToken)
         .catch(() => undefined)
         .then((status) => isCurrent(displayedUser) && showSecurity(status));
-      void client
-        .syncData(sessionToken)
-        .catch(() => undefined)
-        .then((syncData) => {
-          if (!isCurrent(displayedUser)) return;
-          isStoredElsewhere = syncData === undefined ? isStoredElsewhere : !syncData.isStoredHere;
-          showSyncData(syncData);
-        });
+      latestSyncData = client.syncData(sessionToken).catch(() => undefined);
+      void latestSyncData.then((syncData) => isCurrent(displayedUser) && showSyncData(syncData));
       return '';
     });
   };
