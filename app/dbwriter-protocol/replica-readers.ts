@@ -44,7 +44,12 @@ export function replicaAccountReader(
 
 /** Needs no confirmations, because a token server sends `settleUser` for a user whom it does not find. */
 export function replicaAssignmentReader(local: AssignmentReader, replica: Replica): AssignmentReader {
-  return { findUser: unlessStale(replica, local.findUser), ping: () => ping(replica, local), close: local.close };
+  return {
+    findUser: unlessStale(replica, local.findUser),
+    isSignedOut: local.isSignedOut,
+    ping: () => ping(replica, local),
+    close: local.close,
+  };
 }
 
 function unlessStale<Input extends unknown[], Result>(replica: Replica, read: (...input: Input) => Promise<Result>) {

@@ -46,6 +46,11 @@ export interface AssignmentReader {
    * then tries a read across regions too.
    */
   findUser(user: ServiceUser): Promise<UserLookupResult>;
+  /**
+   * Whether the local region knows that a session or refresh token is revoked. A revocation is never undone, so true
+   * needs no confirmation. An unknown session gives false.
+   */
+  isSignedOut(storedId: string): Promise<boolean>;
   ping(): Promise<void>;
   close(): Promise<void>;
 }

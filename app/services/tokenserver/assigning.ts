@@ -21,6 +21,8 @@ interface AssigningOptions {
   /** Whether new users are assigned a node. */
   readonly newUsers: boolean;
   readonly count: Count;
+  /** Receives the failures to read a session. They stop no request, because our storage service checks it too. */
+  readonly onSessionError?: (error: unknown) => void;
 }
 
 interface AssignedUser extends UserClaims, Pick<Assignment, 'uid' | 'node'> {
@@ -39,7 +41,10 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
   return async (request) => {
     const { service, proof: identity } = request;
     const { email } = identity;
-    const { pattern, user } = await findUser(reader, { service, email });
+    const [{ pattern, user }] = await Promise.all([
+      findUser(reader, { service, email }),
+      checkSession(options, identity),
+    ]);
     const findOtherUser = (name: string) => reader.findUser({ service, email: name });
     await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
     onAdmitted?.(identity);
@@ -58,6 +63,20 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
       return { ...user, ...result.user, pattern };
     }
   };
+}
+
+/**
+ * Only a 401 from the token server makes Firefox discard its access token. If the storage service alone refused, a
+ * Firefox that has signed in again would keep using its old session's token for hours.
+ * @throws TokenRefused
+ */
+async function checkSession(
+  { reader, onSessionError }: AssigningOptions,
+  { sessionId }: VerifiedIdentity,
+): Promise<void> {
+  if (sessionId === undefined) return;
+  const isSignedOut = await reader.isSignedOut(sessionId).catch((error: unknown) => onSessionError?.(error));
+  if (isSignedOut === true) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is signed out' });
 }
 
 async function findUser(reader: AssignmentReader, serviceUser: ServiceUser) {

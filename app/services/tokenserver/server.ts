@@ -27,8 +27,6 @@ const PYTHON_SERVER_PATH = '/token';
 export interface TokenServerOptions extends HeaderOptions {
   readonly log: Log;
   readonly authenticators: Authenticators;
-  /** @default - only the storage service refuses a signed-out session */
-  readonly isSignedOut?: ((sessionId: string) => Promise<boolean>) | undefined;
   readonly assign: ReturnType<typeof createAssigner>;
   readonly minter: Minter;
   readonly count: Count;
@@ -114,7 +112,7 @@ function registerTokenRoute(app: FastifyInstance, options: TokenRouteOptions): v
 }
 
 async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenRouteOptions): Promise<TokenResponse> {
-  const { authenticators, isSignedOut, assign, minter, count, conditionsUrl, replayCheck } = options;
+  const { authenticators, assign, minter, count, conditionsUrl, replayCheck } = options;
   const service = resolveService(request.params);
   if (conditionsUrl !== undefined && request.headers['x-conditions-accepted'] === undefined) {
     const urls = { tos: conditionsUrl };
@@ -122,13 +120,11 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenR
     throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
   }
   const identity = await authenticate(request.headers, authenticators);
-  const { generation, sessionId, passwordHistory } = identity;
-  if (sessionId !== undefined && (await isSignedOut?.(sessionId)))
-    throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is signed out' });
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
   const { assigned, id, key, hashedUserId, duration } = await replayCheck.watch(async () => {
     const assignment = await assign({ service, proof: identity });
     const user = { ...assignment, email: identity.email, deviceId: identity.deviceId };
+    const { generation, sessionId, passwordHistory } = identity;
     const token = await minter.mint(user, { seconds, credentialGeneration: generation, sessionId, passwordHistory });
     return { ...token, assigned: assignment };
   });

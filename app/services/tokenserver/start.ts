@@ -19,14 +19,14 @@ import { listeningPort, tlsFiles } from '../../platform/http/http-server.ts';
 import { createOutboundAgent } from '../../platform/http/outbound-proxy.ts';
 import { guardPort } from '../../platform/http/public-port.ts';
 import type { Log } from '../../platform/log/log.ts';
+import { limitedLog } from '../../platform/log/log-limit.ts';
 import { type Count, metricsOf } from '../../platform/metrics/metrics.ts';
 import type { HttpService, ServiceContext } from '../../platform/process/lifecycle.ts';
 import type { Environment } from '../../platform/settings/config.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/settings/secrets.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
 import { openDbwriters } from '../../storage/mysql/replication/open.ts';
-import { openAssignmentReader, openReader } from '../../storage/open.ts';
-import type { Requester } from '../../storage/ports.ts';
+import { openAssignmentReader } from '../../storage/open.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
 import { createAdmission, UserNotAllowed } from './admitting.ts';
@@ -44,7 +44,7 @@ const DBWRITER_CONNECTIONS_MAX = 32;
 const ISSUER_CONNECTIONS_MAX = 8;
 const ISSUER_TIMEOUT_MS = 5000;
 const MAX_ISSUER_RESPONSE_BYTES = 65_536;
-const TOKEN_SERVER: Requester = { clientAddress: 'tokenserver' };
+const SESSION_UNREAD = 'could not check whether a session is signed out';
 
 /** @param onNotAllowed receives each request of an authenticated user who is not on the allow list */
 export async function startTokenserver(
@@ -77,7 +77,6 @@ export async function startTokenserver(
   const writer = createRemoteWriter(ASSIGNMENT_COMMANDS, { caller });
   const localReader = openAssignmentReader({ settings: storeOf('TOKENSERVER', config), now, log });
   const reader = replica ? replicaAssignmentReader(localReader, replica) : localReader;
-  const signOuts = openSignOuts(config, log);
   const { count } = metricsOf(log);
   const verifier = createAssertionVerifier({ waitingMax: config.TOKENSERVER_CRYPTO_WAITING_MAX });
   const canary = createCanary(verifier);
@@ -88,11 +87,19 @@ export async function startTokenserver(
   const { TOKENSERVER_ALLOWED_USERS_FILE: allowListFile, TOKENSERVER_NEW_USERS: newUsers } = config;
   const admit = createAdmission(allowListFile, log);
   const checkAllowList = allowListFile === undefined ? undefined : () => readAllowedUids(allowListFile);
+  const onSessionError = (err: unknown) => limitedLog(log, SESSION_UNREAD).warn({ err }, SESSION_UNREAD);
   const app = createTokenServer({
     log,
     authenticators: { browserid, oauth: oauth?.authenticate },
-    isSignedOut: signOuts?.isSignedOut,
-    assign: createAssigner({ reader, writer, admit, onAdmitted: oauth?.limit?.noteAdmitted, newUsers, count }),
+    assign: createAssigner({
+      reader,
+      writer,
+      admit,
+      onAdmitted: oauth?.limit?.noteAdmitted,
+      newUsers,
+      count,
+      onSessionError,
+    }),
     minter,
     count,
     discovery: buildDiscoveryDocument(config),
@@ -125,22 +132,9 @@ export async function startTokenserver(
     app,
     stop: async () => {
       await Promise.all([app.drainAndClose(), events?.stop()]);
-      await Promise.all([caller.close(), reader.close(), signOuts?.close()]);
-      await Promise.all(Object.values(agents).map((agent) => agent.destroy()));
+      await Promise.all([caller.close(), reader.close(), ...Object.values(agents).map((agent) => agent.destroy())]);
     },
   };
-}
-
-/** @returns undefined on MySQL and Cassandra, where the token server's login may not read sessions */
-function openSignOuts(config: TokenserverConfig, log: Log) {
-  if (config.TOKENSERVER_STORE !== 'sqlite') return undefined;
-  const reader = openReader({ settings: storeOf('TOKENSERVER', config), now: Date.now, log });
-  const isSignedOut = async (sessionId: string) => {
-    const session = await reader.sessionWithAccount(sessionId, TOKEN_SERVER);
-    // An unknown session may be one of another issuer.
-    return session !== undefined && session.token.deadAt !== null;
-  };
-  return { isSignedOut, close: reader.close };
 }
 
 /** Creates one HTTP agent for configured hosts, and an SSRF-guarded one for client-supplied hosts. */

@@ -15,7 +15,7 @@ import { createMoveOperations } from './assignments/move-operations.ts';
 import { createNodeList } from './assignments/node-list.ts';
 import { createNodeOperations } from './assignments/node-operations.ts';
 import { createNodeSlots } from './assignments/node-slots.ts';
-import { findUser } from './assignments/reader.ts';
+import { findUser, isSignedOut } from './assignments/reader.ts';
 import { createUserOperations } from './assignments/user-operations.ts';
 import { textOf } from './columns.ts';
 import { createDeviceCommandOperations } from './device-command-operations.ts';
@@ -97,6 +97,7 @@ function createAssignmentOperations(
   const assignmentContext = { ...context, slots, nodesOf };
   return {
     findUser: (user) => findUser(user, { read: context.client.read, nodesOf }),
+    isSignedOut: (storedId) => isSignedOut(context.client, storedId),
     ...createUserOperations(assignmentContext),
     ...createNodeOperations({ ...assignmentContext, invalidateNodeCache }),
     ...createLeftDataOperations(assignmentContext),

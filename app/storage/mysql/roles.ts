@@ -27,7 +27,8 @@ type Grants = Readonly<Record<string, readonly string[]>>;
 
 const GRANTS: Readonly<Record<MysqlRole, Grants>> = {
   webhead: { select: [...COMMON_TABLES, ...ACCOUNT_TABLES] },
-  tokenserver: { select: [...COMMON_TABLES, ...ASSIGNMENT_TABLES] },
+  // Two columns of `sessions` would do, but the schema check at a service's start needs all columns of a table or none.
+  tokenserver: { select: [...COMMON_TABLES, ...ASSIGNMENT_TABLES, 'sessions'] },
   dbwriter: { select: COMMON_TABLES, 'select, insert, update, delete': WRITTEN_TABLES },
 };
 

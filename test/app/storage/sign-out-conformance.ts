@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { storedBearerId } from '../../../app/domain/accounts/tokens.ts';
 import { SESSION_SCOPE } from '../../../app/domain/oauth/scopes.ts';
+import type { AssignmentReader } from '../../../app/storage/assignment-ports.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import { until } from '../../../tools/waiting.ts';
@@ -50,6 +51,14 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
     const discard = (session: string) => user.must('/v1/session/destroy', {}, bySession(session));
     const signOutOthers = (session: string) =>
       user.must('/v1/account/attached_client/destroy_others', {}, bySession(session));
+
+    test('a token server can tell which session or refresh token is signed out', async () => {
+      const phone = await user.signInPhone();
+      await discard(phone.session);
+      const ids = [storedIdOf(phone.session), refreshId(phone.refresh), storedIdOf(user.owner), 'f'.repeat(64)];
+      const { isSignedOut } = store as AccountStore & AssignmentReader;
+      expect(await Promise.all(ids.map((id) => isSignedOut(id)))).toEqual([true, false, false, false]);
+    });
 
     test("a phone's session and refresh tokens are one entry of the list", async () => {
       const phone = await user.signInPhone();

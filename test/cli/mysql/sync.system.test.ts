@@ -114,7 +114,7 @@ test('sync init creates the schema for an instance that is already running, and 
   expect(await setUp(true)).toBe(
     `prod: ran 0001-records, 0002-owners, 0003-leases, 0004-sign-outs\nprod: the node ${NODE} is registered and open\n`,
   );
-  expect(await readSchema(PROD, 'sync')).toEqual({ store: 'sync', applied: 3, required: 1 });
+  expect(await readSchema(PROD, 'sync')).toEqual({ store: 'sync', applied: 4, required: 1 });
   expect(await doctorVerdicts()).toEqual(['ok', 'ok', 'ok']);
 });
 

@@ -1,6 +1,6 @@
 /** On a running box, a sign-out ends the Sync of every kind of credential, and of no other client. */
 
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { createAssertionKey, signClaims } from '../../../app/domain/browserid/assertion-maker.ts';
 import { DESKTOP_ID, SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
@@ -14,10 +14,6 @@ const WORKS = { storage: 200, tokenServer: 200 };
 const REFUSED = { storage: 401, tokenServer: 401 };
 
 let box: TestBox;
-beforeAll(async () => {
-  box = await startBox({ isInMemory: true });
-});
-afterAll(() => box.stop());
 
 async function post(path: string, body: object, headers = {}) {
   const request = { method: 'POST', headers: { 'content-type': 'application/json', ...headers } };
@@ -67,7 +63,7 @@ async function signUp(email: string) {
 
 type User = Awaited<ReturnType<typeof signUp>>;
 
-test.each<[string, (user: User) => Promise<unknown>, object[]]>([
+const CASES: [string, (user: User) => Promise<unknown>, object[]][] = [
   [
     'removing a device ends all its Sync',
     ({ client, lost, kept }) => client.destroyDevice(kept.sessionToken, lost.deviceId),
@@ -88,13 +84,22 @@ test.each<[string, (user: User) => Promise<unknown>, object[]]>([
     ({ lost }) => post('/v1/oauth/destroy', { token: lost.refreshToken }),
     [WORKS, WORKS, REFUSED],
   ],
-])('%s', async (name, signOut, expected) => {
-  const user = await signUp(`${name.replace(/\W/g, '').slice(0, 30)}@example.org`);
-  expect(await user.lost.statuses()).toEqual([WORKS, WORKS, WORKS]);
-  await signOut(user);
-  await until('the refusals', async () =>
-    (await user.lost.statuses()).every(({ storage, tokenServer }) => storage === tokenServer),
-  );
-  expect(await user.lost.statuses()).toEqual(expected);
-  expect(await user.kept.statuses()).toEqual([WORKS, WORKS, WORKS]);
+];
+
+describe.each(['sqlite', 'mysql'])('with accounts in %s', (store) => {
+  beforeAll(async () => {
+    box = await startBox({ parameters: ['--store', store], isInMemory: true, readyTimeoutMs: 180_000 });
+  }, 200_000);
+  afterAll(() => box.stop());
+
+  test.each(CASES)('%s', async (name, signOut, expected) => {
+    const user = await signUp(`${name.replace(/\W/g, '').slice(0, 30)}@example.org`);
+    expect(await user.lost.statuses()).toEqual([WORKS, WORKS, WORKS]);
+    await signOut(user);
+    await until('the refusals', async () =>
+      (await user.lost.statuses()).every(({ storage, tokenServer }) => storage === tokenServer),
+    );
+    expect(await user.lost.statuses()).toEqual(expected);
+    expect(await user.kept.statuses()).toEqual([WORKS, WORKS, WORKS]);
+  });
 });

@@ -8,6 +8,8 @@ import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../../domain/assignments/serv
 import { withTimeout } from '../../../platform/concurrency/bounded-calls.ts';
 import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
 import type { CassandraClient, NamedValues, Row } from '../client.ts';
+import { numberOf } from '../columns.ts';
+import { STATEMENTS } from '../statements.ts';
 import { resolveAssignment, storedAssignment } from './assignment-row.ts';
 import { createNodeList, type NodeListSnapshot } from './node-list.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
@@ -33,6 +35,11 @@ export async function findUser(
     nodesOf(service),
   ]);
   return { pattern, user: resolveAssignment(storedAssignment(row), nodes) };
+}
+
+export async function isSignedOut(client: Pick<CassandraClient, 'read'>, storedId: string): Promise<boolean> {
+  const [row] = await client.read(STATEMENTS.readSession, { stored_id: storedId });
+  return numberOf(row, 'dead_at') > 0;
 }
 
 /** Creates a reader on a connected client. Closing the reader closes the client. */
@@ -64,6 +71,7 @@ export function createCassandraAssignmentReader({
       // Tokens must not depend on a global quorum. The client logs why Cassandra is unavailable.
       return findUser(user, { read: readConfirmed, nodesOf }).catch(() => local);
     },
+    isSignedOut: (storedId) => isSignedOut(client, storedId),
     ping: async () => {
       await client.read(ASSIGNMENT_STATEMENTS.readAssignment, { service: 'none', email: 'none' });
       // Health checks reach a returning region before its clients do. They must pass without the other region.

@@ -3,8 +3,9 @@
 import { type CompiledQuery, sql } from 'kysely';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
-import { createBatchedQuery } from '../batching.ts';
+import { createBatchedLookup, createBatchedQuery } from '../batching.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
+import { lazily } from '../reader.ts';
 import type { Database } from '../schema.ts';
 import { withStoreErrors } from '../unavailable.ts';
 
@@ -41,7 +42,20 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
     if (isUnknown || mayLackRows) return findUserUnbatched(database, user);
     return toLookupResult(rows.sort(newestFirst).slice(0, ROWS_MAX));
   };
+  const findRevoked = lazily(() =>
+    createBatchedLookup(connection, {
+      query: (ids) =>
+        database
+          .selectFrom('sessions')
+          .select('storedId')
+          .where('storedId', 'in', ids)
+          .where('deadAt', 'is not', null)
+          .compile(),
+      keyOf: (row) => row.storedId,
+    }),
+  );
   return {
+    isSignedOut: (storedId) => withStoreErrors(async () => (await findRevoked()(storedId)) !== undefined),
     findUser: (user) => withStoreErrors(() => findUser(user)),
     ping: () => withStoreErrors(async () => void (await readBatch(''))),
     close: () => connection.close(),

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
+import { decodeJwt } from 'jose';
 import { createHttpServer, listeningPort } from '../../../../app/platform/http/http-server.ts';
 import { createServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createKeysignerClient, KeysignerUnavailable } from '../../../../app/services/keysigner/client.ts';
@@ -106,6 +107,21 @@ describe('certificate signing', () => {
       outcome: 'signed',
       cert: expect.stringMatching(/^eyJ[\w.-]+$/),
     });
+  });
+
+  test('names the session, unless the keysigner of 0.10.0 rejects that field', async () => {
+    const request = { ...REQUESTED, sessionStoredId: 'ab'.repeat(32) };
+    const signed = await clientOf(await startKeysigner()).client.signCertificate(request);
+    expect(decodeJwt((signed as { cert: string }).cert)['sid']).toBe('ab'.repeat(32));
+
+    const released = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
+    released.post('/v1/certificates', async ({ body }, reply) =>
+      'sessionStoredId' in (body as object)
+        ? reply.code(400).send({ error: 'wrong request', faults: ['body: unrecognized_keys'] })
+        : { cert: 'without a session' },
+    );
+    const { client } = clientOf(await listen(released));
+    expect(await client.signCertificate(request)).toEqual({ outcome: 'signed', cert: 'without a session' });
   });
 
   test('returns the retry delay when the account is rate limited', async () => {

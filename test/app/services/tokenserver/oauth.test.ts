@@ -7,6 +7,7 @@ import { decodeJwt, exportJWK, exportSPKI, generateKeyPair, type JWTPayload, Sig
 import { Agent } from 'undici';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
+import { createAssigner } from '../../../../app/services/tokenserver/assigning.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
 import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
 import { createRemoteVerifier } from '../../../../app/services/tokenserver/proofs/remote-verification.ts';
@@ -227,6 +228,29 @@ describe('a bearer token', () => {
   test('passes its generation on to the storage token, which therefore works right after a revocation', async () => {
     const { body } = await requestToken(await sign({ ...CLAIMS, 'fxa-generation': service.clock.now }));
     expect(Buffer.from(String(body['id']), 'base64url').toString()).toContain(`"valid_at":${service.clock.now},`);
+  });
+
+  test('passes its session on to the storage token', async () => {
+    const { body } = await requestToken(await sign({ ...CLAIMS, sid: 'ab'.repeat(32) }));
+    expect(Buffer.from(String(body['id']), 'base64url').toString()).toContain(`"sid":"${'ab'.repeat(32)}",`);
+  });
+
+  test('whose session cannot be read still gets a node, and the failure is reported', async () => {
+    const { store } = service;
+    const denied = new Error('command denied');
+    const errors: unknown[] = [];
+    const assign = createAssigner({
+      reader: Object.create(store, { isSignedOut: { value: () => Promise.reject(denied) } }),
+      writer: createAssignmentCommands(store),
+      admit: async () => undefined,
+      newUsers: true,
+      count: () => undefined,
+      onSessionError: (error) => void errors.push(error),
+    });
+    const claims = { generation: 1n, keysChangedAt: 1n, clientState: STATE };
+    const proof = { ...claims, email: `${UID}@${ISSUER}`, deviceId: undefined, sessionId: 'ab'.repeat(32) };
+    expect(await assign({ service: 'sync-1.5', proof })).toMatchObject(claims);
+    expect(errors).toEqual([denied]);
   });
 
   test('that is verified remotely is rejected for an old generation', async () => {

@@ -80,6 +80,7 @@ describe('logins', () => {
     ['webhead', 'select * from users'],
     ['tokenserver', 'delete from users'],
     ['tokenserver', 'select * from accounts'],
+    ['tokenserver', 'update sessions set deadAt = null'],
     ['dbwriter', 'drop table accounts'],
     ['dbwriter', 'delete from migrations'],
   ])('a %s cannot %s', async (role, statement) => {

@@ -47,12 +47,11 @@ const actions = {
   readRecord: () => requestRecord({ method: 'GET' }),
   describeDevice: (): LostDevice => ({ token, headers }),
   signOutOthers: async () => (await client.endOtherClients(sessionToken)) ?? null,
-  /** @returns the statuses of the lost device's reads, with its old token and with a new one */
+  /** @returns the statuses of the lost device's read, and of its request for a new token */
   readAsLostDevice: async () => {
-    const { token: oldToken, headers: lostHeaders } = user.lost as LostDevice;
-    const newToken = (await (await fetch(tokensUrl, { headers: lostHeaders })).json()) as typeof token;
-    const read = async (used: LostDevice['token']) => (await callStorageNode(used, { path: RECORD_PATH })).status;
-    return [await read(oldToken), await read(newToken)];
+    const lost = user.lost as LostDevice;
+    const read = await callStorageNode(lost.token, { path: RECORD_PATH });
+    return [read.status, (await fetch(tokensUrl, { headers: lost.headers })).status];
   },
   enrollTotp: async () => (await enroll(client, sessionToken)).secret,
   deleteAccount: async () => {
