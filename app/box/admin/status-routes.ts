@@ -13,7 +13,7 @@ import type { HealthCheck, MailStatus, Status, StorageNode } from './api.ts';
 import { listReplacedFolders } from './replaced-folders.ts';
 import { AdminError, logChange } from './requests.ts';
 
-const BACKUPS_OFF = 'Backups are off. Start the server with --backups FOLDER.';
+const BACKUPS_OFF = 'Backups are off. Start the server with --backups FOLDER, and without --no-backups.';
 const SERVICE_FIX =
   'Read the error in the server’s log, and restart the server. If a database is damaged, restore a backup.';
 const FIXES: Readonly<Record<string, string>> = {

@@ -136,7 +136,16 @@ function describeNodes(nodes: readonly StorageNode[] | null): readonly (HTMLElem
 
 function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
   if (backups === null)
-    return [create('p', 'warning', 'Off. Start the server with ', create('code', '', '--backups FOLDER'))];
+    return [
+      create(
+        'p',
+        'warning',
+        'Off. Start the server with ',
+        create('code', '', '--backups FOLDER'),
+        ', and without ',
+        create('code', '', '--no-backups'),
+      ),
+    ];
   const { folder, isRunning, last, failure, isOverdue, nextAt, timeZone, count } = backups;
   const warnings = [...backups.omissions];
   if (isOverdue) warnings.unshift('A backup is overdue.');
