@@ -5,6 +5,7 @@
 import { Duration } from 'aws-cdk-lib';
 import { Construct, type IDependable } from 'constructs';
 import { readBoxConfig } from '../../app/box/options/config.ts';
+import { DEFAULT_PASSWORD_HISTORY_DAYS } from '../../app/domain/password-history/api.ts';
 import type { Environment, OneMachine, Region, Zone } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { StartImage } from '../image/start-image.ts';
@@ -27,7 +28,6 @@ const DATA_FOLDER = `${MOUNT_POINT}/box`;
 const ACCOUNTS_PORT = 9000;
 const TOKENS_PORT = 9002;
 const STORAGE_PORT = 8000;
-const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
 
 export interface BoxProps {
   readonly environment: Environment;

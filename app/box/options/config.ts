@@ -11,10 +11,10 @@ import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
 import { isLoopbackUrl, localUrlHost } from '../../platform/http/addresses.ts';
 import { decodeRoutePath } from '../../platform/http/path-prefix.ts';
 import { createIssueReporter, type Environment, type ReportIssue, readConfig } from '../../platform/settings/config.ts';
-import { type BoxMode, decideMode, makesBackups } from './mode.ts';
+import { type BoxConfig, decideMode, makesBackups } from './mode.ts';
 import { BOX_OPTIONS, type GivenConfig, type Settings } from './option-table.ts';
 
-export type BoxConfig = GivenConfig & { readonly mode: BoxMode };
+export type { BoxConfig };
 
 /** The CDK app uses the same schema, so a template cannot omit a setting or set an unknown one. */
 export const BOX_SETTINGS = z

@@ -12,7 +12,7 @@ import type { GivenConfig } from './option-table.ts';
  */
 export type BoxMode = 'development' | 'evaluation' | 'production';
 
-type ConfigWithMode = GivenConfig & { readonly mode: BoxMode };
+export type BoxConfig = GivenConfig & { readonly mode: BoxMode };
 
 /** This must not throw on an invalid URL, which gets its own error. */
 export function decideMode(config: GivenConfig): BoxMode {
@@ -26,18 +26,18 @@ export function decideMode(config: GivenConfig): BoxMode {
 }
 
 /** Sign-up is open by default only in development, with local accounts and no allowlist. */
-export function signUpPolicyOf(config: ConfigWithMode): SignUpPolicy {
+export function signUpPolicyOf(config: BoxConfig): SignUpPolicy {
   const isOpenByDefault =
     config.mode === 'development' && config.BOX_ACCOUNTS === undefined && config.BOX_SIGN_UP_ALLOW === undefined;
   return config.BOX_SIGN_UP ?? (isOpenByDefault ? 'open' : 'closed');
 }
 
 /** Whether only invited users can get an account. */
-export function needsInvitation(config: ConfigWithMode): boolean {
+export function needsInvitation(config: BoxConfig): boolean {
   return signUpPolicyOf(config) === 'closed' && config.BOX_SIGN_UP_ALLOW === undefined;
 }
 
 /** Production makes backups unless the operator turns them off. Any other mode needs a folder. */
-export function makesBackups(config: ConfigWithMode): boolean {
+export function makesBackups(config: BoxConfig): boolean {
   return config.BOX_NIGHTLY_BACKUPS !== false && (config.mode === 'production' || config.BOX_BACKUPS !== undefined);
 }

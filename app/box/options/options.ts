@@ -101,7 +101,7 @@ function readRequest({ parameters, environment }: StartRequest, command: string)
       ...optional(CAPACITY_VARIABLE, environment[CAPACITY_VARIABLE]),
       ...readOptions({ parameters: parameters.flatMap(expandOptionsLine), environment }, command),
     };
-    return readBoxConfig(isContainer ? withContainerDefaults({ ...given, BOX_PRODUCTION: 'true' }) : given);
+    return readBoxConfig(isContainer ? withContainerDefaults(given) : { BOX_PRODUCTION: 'false', ...given });
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new OptionsRefused(error.faults.map(withOptionNames).join('\n'), { cause: error });
@@ -164,5 +164,5 @@ function readOptions(request: StartRequest, name: string): Environment {
     // A flag that was not given is false, or true if its name starts with `--no-`.
     return value === undefined || value === option.negate ? [] : [[setting, parse(String(value))]];
   });
-  return { BOX_PRODUCTION: 'false', ...Object.fromEntries(variables) };
+  return Object.fromEntries(variables);
 }

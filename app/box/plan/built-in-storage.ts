@@ -6,6 +6,7 @@
  */
 
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
+import { DEFAULT_PASSWORD_HISTORY_DAYS } from '../../domain/password-history/api.ts';
 import { localUrlHost } from '../../platform/http/addresses.ts';
 import type { StorageHistory } from '../data-folder/storage-history.ts';
 import { LOOPBACK, usesOwnPort } from '../network/listening.ts';
@@ -20,7 +21,6 @@ export const DEFAULT_STORAGE_NODE = loopbackUrl(DEFAULT_STORAGE_PORT);
 const PRODUCTION_QUOTA_MIB = 1000;
 /** The default number of users in production, which keeps open sign-up from filling the disk. */
 export const DEFAULT_STORAGE_CAPACITY = 100;
-const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
 
 /**
  * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with
