@@ -14,7 +14,7 @@ import {
   type MultiNodeOptions,
   type NodeConnection,
 } from './assignments/multi-node-data.ts';
-import { type ConnectToStorage, createNodeSignOut, createSyncData, type SyncData } from './assignments/sync-data.ts';
+import { type ConnectToStorage, createSyncData, type SyncData, signOutOnNode } from './assignments/sync-data.ts';
 import { startRevocationRelay } from './assignments/token-revocation.ts';
 import { startResolvingConflicts } from './assignments/uid-conflicts.ts';
 import type { DbwriterConfig } from './config.ts';
@@ -23,7 +23,7 @@ import { openStorageClient, type StorageConnection } from './storage-client.ts';
 /** The name of a feed reader has at most 32 characters, so it holds a hash of the node's URL. */
 const NODE_HASH_CHARACTERS = 16;
 
-interface ManagedNode extends NodeConnection, Pick<SyncData, 'revokeTokens' | 'signOut'> {
+interface ManagedNode extends NodeConnection, Pick<SyncData, 'revokeTokens'> {
   /** Appended to the names of the node's cursors and leases. */
   readonly readerSuffix: string;
 }
@@ -55,7 +55,7 @@ export function openManagedStorage(config: DbwriterConfig, deps: MultiNodeOption
 
 function manageSingleNode({ node, storage }: NodeConnection, deps: MultiNodeOptions): ManagedStorage {
   const syncData = createSyncData({ ...deps, storage });
-  const nodes = [{ node, storage, readerSuffix: '', revokeTokens: syncData.revokeTokens, signOut: syncData.signOut }];
+  const nodes = [{ node, storage, readerSuffix: '', revokeTokens: syncData.revokeTokens }];
   return { nodes, syncData, storageOf: () => storage };
 }
 
@@ -66,8 +66,7 @@ function manageSingleNode({ node, storage }: NodeConnection, deps: MultiNodeOpti
 export function manageNodes(connections: readonly NodeConnection[], deps: MultiNodeOptions): ManagedStorage {
   const nodes = connections.map((connection) => {
     const hash = createHash('sha256').update(connection.node).digest('hex').slice(0, NODE_HASH_CHARACTERS);
-    const revokeTokens = createNodeRevocation(connection, deps);
-    return { ...connection, readerSuffix: `-${hash}`, revokeTokens, signOut: createNodeSignOut(connection.storage) };
+    return { ...connection, readerSuffix: `-${hash}`, revokeTokens: createNodeRevocation(connection, deps) };
   });
   return {
     nodes,
@@ -98,10 +97,14 @@ export function startNodeJobs(nodes: readonly ManagedNode[], options: NodeJobOpt
       const state = await readNodeState(store, node).catch(() => 'up');
       if (state === 'up') reportCleanupFailure(log, `token revocation on ${node}`, err);
     };
+    const signOut = (sessionIds: readonly string[]) => signOutOnNode(managed.storage, sessionIds);
     return [
       isCluster ? startCleanup({ ...options, ...managed }) : undefined,
       startResolvingConflicts({ ...options, ...managed }),
-      startRevocationRelay(managed, { ...options, readerSuffix, onError: isCluster ? onError : undefined }),
+      startRevocationRelay(
+        { ...managed, signOut },
+        { ...options, readerSuffix, onError: isCluster ? onError : undefined },
+      ),
     ];
   });
   return () => Promise.all(stops.map((stop) => stop?.()));

@@ -44,7 +44,6 @@ const DBWRITER_CONNECTIONS_MAX = 32;
 const ISSUER_CONNECTIONS_MAX = 8;
 const ISSUER_TIMEOUT_MS = 5000;
 const MAX_ISSUER_RESPONSE_BYTES = 65_536;
-const SESSION_UNREAD = 'could not check whether a session is signed out';
 
 /** @param onNotAllowed receives each request of an authenticated user who is not on the allow list */
 export async function startTokenserver(
@@ -87,7 +86,8 @@ export async function startTokenserver(
   const { TOKENSERVER_ALLOWED_USERS_FILE: allowListFile, TOKENSERVER_NEW_USERS: newUsers } = config;
   const admit = createAdmission(allowListFile, log);
   const checkAllowList = allowListFile === undefined ? undefined : () => readAllowedUids(allowListFile);
-  const onSessionError = (err: unknown) => limitedLog(log, SESSION_UNREAD).warn({ err }, SESSION_UNREAD);
+  const onSessionError = (err: unknown) =>
+    limitedLog(log).warn({ err }, 'could not check whether a session is signed out');
   const app = createTokenServer({
     log,
     authenticators: { browserid, oauth: oauth?.authenticate },

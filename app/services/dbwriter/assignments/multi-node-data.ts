@@ -12,12 +12,12 @@ import {
   type AccountUsers,
   type ConnectToStorage,
   callNode,
-  createNodeSignOut,
   deleteOnNode,
   findAccountUsers,
   findOwnUsers,
   measureOnNode,
   type SyncData,
+  signOutOnNode,
 } from './sync-data.ts';
 
 /** How long a command waits for a node that can only have abandoned data. Its own caller times out after 1,700 ms. */
@@ -92,7 +92,7 @@ export function createMultiNodeData(nodes: readonly NodeConnection[], options: M
       await Promise.all(revocations.map((revokeTokens) => revokeTokens(uid, generation)));
     },
     signOut: async (sessionIds) => {
-      await Promise.all(nodes.map(({ storage }) => createNodeSignOut(storage)(sessionIds)));
+      await Promise.all(nodes.map(({ storage }) => signOutOnNode(storage, sessionIds)));
     },
   };
 }

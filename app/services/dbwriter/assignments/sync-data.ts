@@ -63,12 +63,12 @@ export function createSyncData(options: SyncDataOptions): SyncData {
         for (const user of [...current, ...unassigned]) await client.revokeTokens([user], generation);
       });
     },
-    signOut: createNodeSignOut(storage),
+    signOut: (sessionIds) => signOutOnNode(storage, sessionIds),
   };
 }
 
-export function createNodeSignOut(storage: ConnectToStorage): SyncData['signOut'] {
-  return (sessionIds) => callNode(storage, (client) => client.signOut(sessionIds));
+export function signOutOnNode(storage: ConnectToStorage, sessionIds: readonly string[]): Promise<void> {
+  return callNode(storage, (client) => client.signOut(sessionIds));
 }
 
 export async function findAccountUsers(

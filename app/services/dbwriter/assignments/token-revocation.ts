@@ -17,7 +17,7 @@ import type { SyncData } from './sync-data.ts';
 
 /** How long a command waits for the storage service. Its own caller times out after 1,700 ms. */
 const WAIT_TIMEOUT_MS = 500;
-/** Each poll and each batch writes the lease, and few events need a call. */
+/** Each poll and each batch writes the lease, and few events need a call. A batch's sign-outs fit in one. */
 const RELAY = { intervalMs: 10_000, batchSize: SIGN_OUTS_MAX } as const;
 /** Lets a batch of revocations reach another region within the lease. */
 const RELAY_CONCURRENCY = 4;
@@ -50,7 +50,7 @@ export function withTokenRevocation<Store extends AccountStore>(
     killSession: async (storedId, options) => {
       await store.killSession(storedId, options);
       // One command may revoke hundreds of sessions, so it cannot wait for each call.
-      signOut(storedId).catch((err: unknown) => limitedLog(log, NOT_REVOKED).warn({ err }, NOT_REVOKED));
+      signOut(storedId).catch((err: unknown) => limitedLog(log).warn({ err }, NOT_REVOKED));
     },
   };
   // A lazy store is a proxy, whose methods cannot be spread.
