@@ -9,7 +9,9 @@ export const logLevel = oneOf('debug', 'info', 'warn', 'error').default('info').
 /** The mode in which a service runs. */
 export const serviceMode = oneOf('development', 'evaluation', 'production')
   .default('production')
-  .describe('development enables test-only features, so it must be set explicitly; evaluation only allows http URLs');
+  .describe(
+    'development enables test-only features, so it must be set explicitly; evaluation is like production, but allows http URLs',
+  );
 
 /** Listener, logging and shutdown settings common to all services. */
 const COMMON_SERVICE_SETTINGS = {

@@ -22,7 +22,7 @@ export const SHORT_ID_BYTES = 16;
  */
 export const ID_BYTE_COST = 5;
 
-/** No device syncs without the last three, and a password that is refused exists on one device only. */
+/** No device syncs without `meta`, `crypto` and `clients`, and a password that is refused exists on one device only. */
 export const ESSENTIAL_COLLECTIONS: readonly string[] = ['passwords', 'meta', 'crypto', 'clients'];
 
 /** The size of a batch. A record that was sent twice counts twice. */

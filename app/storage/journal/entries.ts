@@ -29,8 +29,8 @@ export interface LineLog {
 }
 
 /**
- * Converts account events to journal entries. Logins are not journaled. An operator's sign-out is journaled only through
- * the security record, because replaying a password change would force a reset.
+ * Converts account events to journal entries. Logins and the sign-outs of single sessions are not journaled. An
+ * operator's sign-out is journaled only through the security record, because replaying a password change would force a reset.
  */
 export function toJournalEntries(events: readonly AccountEvent[]): readonly JournalEntry[] {
   return events.flatMap(({ kind, uid, at, details }): JournalEntry[] => {

@@ -5,8 +5,9 @@
  * 2. The older version of each login that has two.
  * 3. The logins' only versions, oldest first.
  *
- * The first two are the predecessors of the versions that have two earlier ones, or one. A version that lacks them will
- * never get them, so each search continues where it stopped, and an upload does not read the whole history.
+ * Step 1 finds each version that has two earlier ones, and drops the version just before it. Step 2 does the same for
+ * versions with one earlier one. A version never gains earlier ones, so each step keeps a cursor, and an upload does not
+ * read the whole history.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
