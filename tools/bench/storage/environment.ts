@@ -65,6 +65,7 @@ export async function startStorage(
 function serviceSettings({ MYSQL_URL, MYSQL_ROLE_SECRET }: MysqlSettings) {
   return {
     SYNCSTORAGE_SQLITE_FILE: undefined,
+    SYNCSTORAGE_PASSWORD_HISTORY_DAYS: undefined,
     SYNCSTORAGE_MYSQL_URL: MYSQL_URL,
     SYNCSTORAGE_MYSQL_ROLE_SECRET: MYSQL_ROLE_SECRET,
   };

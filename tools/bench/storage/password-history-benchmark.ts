@@ -13,13 +13,13 @@ const TABS_TTL_SECONDS = 1_814_400;
 /** A device uploads all its tabs as one record. */
 const TABS_BYTES = 8000;
 
-/** Compares the CPU time of uploads of tabs and history with that of a service without the option. */
+/** Compares the CPU time of uploads of tabs and history with that of a service without a password history. */
 export const storagePasswordHistory: Benchmark = {
   name: 'storage.password-history',
   targetRatio: 1.1,
   lowerIsBetter: true,
   run: async (bench) => {
-    const measureBaseline = await startMeasuring(bench, {});
+    const measureBaseline = await startMeasuring(bench, { SYNCSTORAGE_PASSWORD_HISTORY_DAYS: '0' });
     const measure = await startMeasuring(bench, { SYNCSTORAGE_PASSWORD_HISTORY_DAYS: '30' });
     return { ...(await compareWithBaseline(bench, { measureBaseline, measure })), unit: 'CPU µs/upload' };
   },
