@@ -1,7 +1,7 @@
 /** The folder for the nightly backups of a production server whose operator has named none. */
 
-import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { lstat, mkdir, realpath, stat, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { ignoreMissing } from '../../../platform/files/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
 import type { Environment } from '../../../platform/settings/config.ts';
@@ -35,6 +35,8 @@ async function provideSibling(path: string, dataFolder: string): Promise<void> {
     await mkdir(path, { mode: 0o700 }).catch(({ code }: NodeJS.ErrnoException) => {
       throw new Error(`${path} cannot be created (${code}); create it for uid ${process.geteuid?.()}`);
     });
+    // The folder may lie in a Git repository, and its archives hold the server's keys.
+    await writeFile(join(path, '.gitignore'), '*\n');
     // Under sudo, a later start as the data folder's owner must be able to write to it.
     chownFromRoot(path, ownerOfFolder(dataFolder));
   }

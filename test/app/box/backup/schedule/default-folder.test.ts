@@ -1,5 +1,6 @@
 /** Tests the default folder of the nightly backups. */
 
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
@@ -31,6 +32,14 @@ test('is a private folder beside the data folder, whose path may end in a slash'
   expect(await (await open()).refreshStatus()).toMatchObject({ folder, failure: undefined });
   expect(statSync(folder).mode & 0o777).toBe(0o700);
   expect(defaultBackupFolder(`${dataFolder}/`, {}).path).toBe(folder);
+});
+
+test('is ignored by a Git repository that contains it', async () => {
+  await open();
+  writeFileSync(join(folder, 'picl-idp.tar.gz'), 'keys');
+  const git = (...words: string[]) => execFileSync('git', words, { cwd: join(folder, '..'), encoding: 'utf8' });
+  git('init', '--quiet');
+  expect(git('status', '--porcelain')).toBe('');
 });
 
 test.each([
