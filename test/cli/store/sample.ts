@@ -51,7 +51,7 @@ export const COUNTS = {
   mails: 2,
   limits: 1,
   users: 6,
-  events: 6,
+  events: 7,
 };
 
 const keyOf = ({ uid }: { uid: string }) => ACCOUNTS.find((account) => account.uid === uid) ?? OWNER;
