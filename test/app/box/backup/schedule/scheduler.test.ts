@@ -118,11 +118,12 @@ test('keeps seven daily and four weekly backups over two months, and the oldest 
   expect(payload).toBe('written before Mon Mar 29 2027 03:00');
 });
 
-test('the start of the schedule logs the time zone, and warns about one that Node does not know', async () => {
+test('the start of the schedule logs the folder and the time zone, and warns about one that Node does not know', async () => {
   const environment = jest.replaceProperty(process, 'env', { ...process.env, TZ: '/missing' });
   const scheduler = await start().finally(() => environment.restore());
   scheduler.startSchedule();
   expect(logged).toEqual([
+    `the backups are kept in ${scheduler.status().folder}`,
     `the nightly backup runs at 03:00 in the time zone ${scheduler.status().timeZone}`,
     expect.stringMatching(/^TZ: Node does not support "\/missing"/),
   ]);
@@ -183,7 +184,7 @@ test('a failed backup deletes nothing, leaves nothing, and is retried after an h
   await reach(scheduler, at('2027-03-02T14:01'));
   expect(scheduler.status().isOverdue).toBe(true);
   expect(files()).toEqual([name]);
-  expect(logged.slice(2)).toEqual(['a backup failed', 'a backup is overdue', 'a backup failed']);
+  expect(logged.slice(3)).toEqual(['a backup failed', 'a backup is overdue', 'a backup failed']);
 
   renameSync(join(root, 'keyring'), keyring);
   await reach(scheduler, at('2027-03-02T15:01'));
