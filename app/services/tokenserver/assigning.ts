@@ -41,12 +41,13 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
   return async (request) => {
     const { service, proof: identity } = request;
     const { email } = identity;
-    const [{ pattern, user }] = await Promise.all([
+    const [{ pattern, user }, isSignedOut] = await Promise.all([
       findUser(reader, { service, email }),
-      checkSession(options, identity),
+      readSignOut(options, identity),
     ]);
     const findOtherUser = (name: string) => reader.findUser({ service, email: name });
     await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
+    if (isSignedOut) throw signedOutError(user, identity);
     onAdmitted?.(identity);
     if (identity.passwordHistory !== undefined) return { ...requireCurrentStorage(user, identity), pattern };
     const result = decideUser(user, identity, { newUsers });
@@ -68,15 +69,23 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
 /**
  * Only a 401 from the token server makes Firefox discard its access token. If the storage service alone refused, a
  * Firefox that has signed in again would keep using its old session's token for hours.
- * @throws TokenRefused
  */
-async function checkSession(
+async function readSignOut(
   { reader, onSessionError }: AssigningOptions,
   { sessionId }: VerifiedIdentity,
-): Promise<void> {
-  if (sessionId === undefined) return;
-  const isSignedOut = await reader.isSignedOut(sessionId).catch((error: unknown) => onSessionError?.(error));
-  if (isSignedOut === true) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is signed out' });
+): Promise<boolean> {
+  if (sessionId === undefined) return false;
+  return reader.isSignedOut(sessionId).catch((error: unknown) => {
+    onSessionError?.(error);
+    return false;
+  });
+}
+
+/** A new password revokes sessions too, and clients expect its own error. */
+function signedOutError(user: Assignment | undefined, identity: VerifiedIdentity): TokenRefused {
+  const result = decideUser(user, identity, { newUsers: true });
+  if (result.decision === 'refuse') return userRejectionError(result.refusal);
+  return new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is signed out' });
 }
 
 async function findUser(reader: AssignmentReader, serviceUser: ServiceUser) {
