@@ -47,7 +47,7 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
     ]);
     const findOtherUser = (name: string) => reader.findUser({ service, email: name });
     await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
-    if (isSignedOut) throw signedOutError(user, identity);
+    requireSignedIn({ user, isSignedOut }, identity);
     onAdmitted?.(identity);
     if (identity.passwordHistory !== undefined) return { ...requireCurrentStorage(user, identity), pattern };
     const result = decideUser(user, identity, { newUsers });
@@ -82,10 +82,14 @@ async function readSignOut(
 }
 
 /** A new password revokes sessions too, and clients expect its own error. */
-function signedOutError(user: Assignment | undefined, identity: VerifiedIdentity): TokenRefused {
+function requireSignedIn(
+  { user, isSignedOut }: { readonly user: Assignment | undefined; readonly isSignedOut: boolean },
+  identity: VerifiedIdentity,
+): void {
+  if (!isSignedOut) return;
   const result = decideUser(user, identity, { newUsers: true });
-  if (result.decision === 'refuse') return userRejectionError(result.refusal);
-  return new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is signed out' });
+  if (result.decision === 'refuse') throw userRejectionError(result.refusal);
+  throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is signed out' });
 }
 
 async function findUser(reader: AssignmentReader, serviceUser: ServiceUser) {
