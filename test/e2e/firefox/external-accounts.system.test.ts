@@ -63,7 +63,7 @@ const PREFERENCE = 'services.sync.tokenServerURI';
     await first.addBookmark(BOOKMARK);
     await dataOf(first).saveLogin(LOGIN);
     await signIn(first, ANA);
-    const findCommand = () => /picl-idp (users allow \w+ --data [^"]+)/.exec(server.logs())?.[1];
+    const findCommand = () => /picl-idp (users allow [0-9a-f]{32} --data [^"]+)/.exec(server.logs())?.[1];
     await until(
       'rejected',
       async () => (await first.sync()).login !== 'success.login' && findCommand() !== undefined,
