@@ -1,15 +1,18 @@
 /** A Firefox that its user has removed on the account page gets no further password. */
 
 import { expect, test } from '@jest/globals';
+import { createAccountsClient } from '../../../app/client/client.ts';
 import { startBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox } from '../../../tools/rigs/firefox.ts';
-import { signUp, startSyncingFirefox, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { FIREFOX_WAIT, signUp, startSyncingFirefox, syncs } from '../../../tools/rigs/syncing-firefox.ts';
+import { until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
 
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const BANK = 'https://bank.example';
 
-declare const Services: { prefs: { setStringPref(name: string, value: string): void } };
+/** A global of Firefox's browser window. */
+declare const fxAccounts: { device: { setLocalName(name: string): void } };
 
 (hasFirefox() ? test : test.skip)(
   'a removed profile gets no password that is saved afterwards, while a second profile does',
@@ -17,19 +20,22 @@ declare const Services: { prefs: { setStringPref(name: string, value: string): v
     await using cleanup = new AsyncDisposableStack();
     const box = cleanup.adopt(await startBox({ isInMemory: true }), async ({ stop }) => void (await stop()));
     await signUp(box, ANA);
-    const open = async (name: string) => {
+    const open = async () => {
       const firefox = cleanup.adopt(await startSyncingFirefox(box, ANA), ({ stop }) => stop());
-      await firefox.run(
-        (value) => Services.prefs.setStringPref('identity.fxaccounts.account.device.name', value),
-        name,
-      );
       await dataOf(firefox).syncOnlyOnRequest();
       await syncs(firefox);
       return firefox;
     };
-    const desk = await open('Desk');
-    const second = await open('Second');
-    const lost = await open('Lost laptop');
+    const desk = await open();
+    const second = await open();
+    const lost = await open();
+    await until('the device', async () => (await lost.signedInUser())?.deviceId !== undefined, FIREFOX_WAIT);
+    await lost.run(() => fxAccounts.device.setLocalName('Lost laptop'));
+    const client = createAccountsClient({ url: box.accountsUrl });
+    const { sessionToken } = await client.login(ANA);
+    await until('its name', async () =>
+      (await client.devices(sessionToken)).some(({ name }) => name === 'Lost laptop'),
+    );
     await dataOf(desk).saveLogin({ origin: BANK, username: 'ana', password: 'before the loss' });
     for (const firefox of [desk, second, lost]) await syncs(firefox);
     expect(await dataOf(lost).passwords(BANK)).toEqual(['before the loss']);
