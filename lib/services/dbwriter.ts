@@ -5,7 +5,7 @@
 
 import { MINUTE_MS } from '../../app/platform/durations.ts';
 import { readDbwriterConfig } from '../../app/services/dbwriter/config.ts';
-import { hasGenerators, syncNodesOf, syncOf } from '../../regions/derived.ts';
+import { hasGenerators, isSignUpOpen, syncNodesOf, syncOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { allowed } from '../machine/policy.ts';
@@ -75,8 +75,8 @@ export function dbwriterPlan(
     settings: withExemptGenerators(settings, 'DBWRITER_RATE_LIMIT_EXEMPT', generatorAddresses),
     // This obsolete setting is written only if the AMI contains an older release that requires it.
     forOlderReleases: textSettings({ DBWRITER_RESEND_BLACKOUT_MS: 10 * MINUTE_MS }),
-    // Omit this setting if the AMI contains an older release that does not support it.
-    onlyWhereKnown: ['DBWRITER_JOURNAL'],
+    // A release without a sign-up policy is always open.
+    onlyWhereKnown: ['DBWRITER_JOURNAL', ...(isSignUpOpen(environment) ? ['DBWRITER_SIGN_UP'] : [])],
     statements: [
       readsSecrets(environment, region, secrets),
       allowed(['sns:Publish'], [eventTopicArn(environment, region)]),

@@ -42,8 +42,7 @@ function selectedFor({ role, settings, forOlderReleases = {}, onlyWhereKnown = [
   return readUserData(userData({ role, files, units, regionName: REGION.name })).files[role] ?? {};
 }
 
-// Templates state the sign-up policy, so an image without one needs a bake.
-describe.each(RELEASES.filter((release) => !['a014994', '3c2abfa'].includes(release)))('release %s', (release) => {
+describe.each(RELEASES)('release %s', (release) => {
   let folder: string;
   beforeAll(() => {
     folder = tempDir();
