@@ -4,8 +4,7 @@
 
 import { Duration } from 'aws-cdk-lib';
 import { Construct, type IDependable } from 'constructs';
-import { readBoxConfig } from '../../app/box/options/config.ts';
-import { DEFAULT_PASSWORD_HISTORY_DAYS } from '../../app/domain/password-history/api.ts';
+import { DEFAULT_PASSWORD_HISTORY_DAYS, readBoxConfig } from '../../app/box/options/config.ts';
 import type { Environment, OneMachine, Region, Zone } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { StartImage } from '../image/start-image.ts';

@@ -16,6 +16,8 @@ import { BOX_OPTIONS, type GivenConfig, type Settings } from './option-table.ts'
 
 export type { BoxConfig };
 
+export const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
+
 /** The CDK app uses the same schema, so a template cannot omit a setting or set an unknown one. */
 export const BOX_SETTINGS = z
   .strictObject(

@@ -6,12 +6,11 @@
  */
 
 import { isNodeAddress } from '../../domain/assignments/node-secrets.ts';
-import { DEFAULT_PASSWORD_HISTORY_DAYS } from '../../domain/password-history/api.ts';
 import { localUrlHost } from '../../platform/http/addresses.ts';
 import type { StorageHistory } from '../data-folder/storage-history.ts';
 import { LOOPBACK, usesOwnPort } from '../network/listening.ts';
 import { NO_PORT, type RequestedPort } from '../network/ports.ts';
-import { type BoxConfig, storeKindOf } from '../options/config.ts';
+import { type BoxConfig, DEFAULT_PASSWORD_HISTORY_DAYS, storeKindOf } from '../options/config.ts';
 
 /** The default port of storage nodes. A development box directs its users to it. */
 const DEFAULT_STORAGE_PORT = 8000;

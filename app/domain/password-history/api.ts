@@ -6,7 +6,6 @@
 /** GET lists the versions, DELETE erases them, and PUT takes a {@link PasswordHistorySwitch}. */
 export const PASSWORD_HISTORY_PATH = '/password-history';
 export const PASSWORD_HISTORY_DAYS_MAX = 365;
-export const DEFAULT_PASSWORD_HISTORY_DAYS = 30;
 
 /** A record of the collection `passwords` that was overwritten or deleted. */
 export interface PasswordVersion {
