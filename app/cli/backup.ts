@@ -46,12 +46,12 @@ A user with Sync data is in one of these groups:
   unassigned          lost: no account uses the data after the restore
 
 A user can also be in presentStays, presentLost, newerPasswords, otherKeys,
-passwordSyncOn, historyKept and historyLost.`;
+typesStayOff, historyKept and historyLost.`;
 
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
-      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. The present password history stays. A rescued copy of a database is installed unchanged.',
+      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. Newer saved passwords and the password history stay. A rescued copy of a database is installed unchanged.',
     )
     .argument(
       '<file>',
@@ -63,21 +63,24 @@ export function restoreCommand(): Command {
       'connection file of the MySQL database with the accounts (default: that of the last start)',
     )
     .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
-    .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
-    .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
+    .option(
+      '--keep-passwords',
+      'fail if damage makes newer saved passwords unreadable; readable ones are kept by default',
+    )
+    .option(
+      '--no-keep-passwords',
+      'discard newer saved passwords: deleted ones come back, and changed ones can revert on every device',
+    )
     .option('--dry-run', 'print what would come from the backup, what would stay and what would be lost, and stop')
     .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
-    .option(
-      '--yes',
-      "ask nothing: replace another server's users, and keep newer saved passwords only with --keep-passwords",
-    )
+    .option('--yes', "ask nothing; without a terminal, needed to replace another server's users")
     .addOption(jsonOption())
     .addHelpText('after', PLAN_HELP)
     .action(async (file: string, options, command: Command) => {
       const { isDatabaseCopy, restoreCopy } = await import('../box/backup/restore/restore-copy.ts');
       if (isDatabaseCopy(file)) {
-        if ((options.mysql ?? options.keepAccounts ?? options.keepPasswords) !== undefined)
-          command.error('error: --mysql, --keep-accounts and --[no-]keep-passwords apply only to a backup');
+        if ((options.mysql ?? options.keepAccounts) !== undefined)
+          command.error('error: --mysql and --keep-accounts apply only to a backup');
         await restoreCopy(file, options, console);
       } else if (options.setAside === true)
         command.error(`error: option '--set-aside' takes a rescued copy (DATABASE.rescued-TIME), got '${file}'`);

@@ -35,7 +35,7 @@ export interface BoxRestoreOptions {
   readonly fromCopy: boolean;
   /** Whether accounts that are not intact may be replaced by those in the backup. The flag is `--though-unrecorded`. */
   readonly allowAccountRollback: boolean;
-  /** Passed on to `picl-idp restore`. @default - newer saved passwords are discarded, with a warning */
+  /** Passed on to `picl-idp restore`. @default - newer saved passwords are kept */
   readonly keepPasswords?: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -104,9 +104,9 @@ function printConsequences(
     output.error('Otherwise the restore stops, and changes nothing.');
   }
   output.error(
-    keepPasswords === true
-      ? 'Saved passwords that are newer than the backup are kept if possible, so deleted ones stay deleted.'
-      : 'Saved passwords that were changed after the backup can revert on every device, unless you pass --keep-passwords.',
+    keepPasswords === false
+      ? 'Saved passwords that are newer than the backup are discarded, so changed ones can revert on every device.'
+      : 'Saved passwords that are newer than the backup are kept if possible, so deleted ones stay deleted.',
   );
   output.error('The plan for each user is printed only after the restore, and --dry-run does not contact the box.');
 }
@@ -123,8 +123,8 @@ async function runRestore(
   output: Output,
 ): Promise<void> {
   const args = [backup.url];
-  if (!allowAccountRollback) args.push('--keep-accounts');
-  // A box with an older image rejects these options, and restarts unchanged.
+  // The operator has confirmed that the accounts are replaced. A rebuilt box counts as another server.
+  args.push(allowAccountRollback ? '--yes' : '--keep-accounts');
   if (keepPasswords !== undefined) args.push(keepPasswords ? '--keep-passwords' : '--no-keep-passwords');
   if (json) args.push('--json');
 
@@ -143,5 +143,5 @@ async function runRestore(
 }
 
 function describeAccountRollback({ name }: BoxBackup): string {
-  return `A box has no journal, so a restore of its accounts undoes all sign-ups, deletions, account password changes, second factors, recovery keys and locks since ${name}. Used codes and leaked account passwords work again.`;
+  return `A box has no journal, so a restore of its accounts undoes all sign-ups, deletions, changes of email addresses and account passwords, second factors, recovery keys and locks since ${name}. Used codes and leaked account passwords work again. If the box was rebuilt since, its present users are replaced.`;
 }

@@ -81,8 +81,14 @@ function restoreCommand(): Command {
       'restore the accounts too, which undoes later account password changes and deletions',
       false,
     )
-    .option('--keep-passwords', 'keep saved passwords that are newer than the backup; deleted ones stay deleted')
-    .option('--no-keep-passwords', "restore the backup's saved passwords; changed ones can revert on every device")
+    .option(
+      '--keep-passwords',
+      'fail if damage makes newer saved passwords unreadable; readable ones are kept by default',
+    )
+    .option(
+      '--no-keep-passwords',
+      'discard newer saved passwords: deleted ones come back, and changed ones can revert on every device',
+    )
     .option('--dry-run', 'print the consequences without changing anything', false)
     .option('--yes', 'skip the confirmation prompt', false)
     .addOption(jsonOption())

@@ -3,19 +3,20 @@
 import { createInterface } from 'node:readline/promises';
 
 const YES = /^y(es)?$/i;
-const NO = /^no?$/i;
 
 /** Anything but yes means no. */
 export async function askYesNo(question: string): Promise<boolean> {
   return YES.test((await readReply(`${question} [y/N] `)) ?? '');
 }
 
-/** For a choice in which both replies let the command continue. Ctrl-C, Ctrl-D and an unknown reply cancel it. */
-export async function askWithDefaultYes(question: string): Promise<'yes' | 'no' | 'canceled'> {
-  const reply = await readReply(`${question} [Y/n] `);
-  if (reply === undefined) return 'canceled';
-  if (reply === '' || YES.test(reply)) return 'yes';
-  return NO.test(reply) ? 'no' : 'canceled';
+/**
+ * Asks before a destructive step. The caller skips this if it has got `--yes`.
+ * @throws Error that starts with `refusal`, unless the operator agrees on a terminal
+ */
+export async function confirmOrRefuse(question: string, refusal: string): Promise<void> {
+  if (!process.stdin.isTTY)
+    throw new Error(`${refusal}, because there is no terminal to ask on: ${question} To confirm, pass --yes`);
+  if (!(await askYesNo(question))) throw new Error(refusal);
 }
 
 /** @returns undefined after Ctrl-C or Ctrl-D */

@@ -206,11 +206,12 @@ test('a restore keeps intact accounts, so a later revocation stands', async () =
   await stop();
 }, 120_000);
 
-test('--keep-passwords reaches the box, and without it the operator is warned beforehand', async () => {
+test('--keep-passwords reaches the box, and the operator is told what happens to newer passwords', async () => {
   const backup = await newestBackup(environment.account);
   expect((await restore({ backup, dryRun: true })).stderr).toMatch(
-    /unless you pass --keep-passwords.*\n.*--dry-run does not contact the box/,
+    /are kept if possible.*\n.*--dry-run does not contact the box/,
   );
+  expect((await restore({ backup, dryRun: true, keepPasswords: false })).stderr).toContain('are discarded');
   rmSync(join(dataFolder, 'records.sqlite'));
   expect((await restore({ backup, keepPasswords: true })).stdout).toContain('--keep-passwords had no effect');
 }, 120_000);

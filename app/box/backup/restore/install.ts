@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { askYesNo } from '../../../platform/terminal/ask.ts';
+import { confirmOrRefuse } from '../../../platform/terminal/ask.ts';
 import type { Output } from '../../../platform/terminal/output.ts';
 import { toSyncTime } from '../../../services/syncstorage/times.ts';
 import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf, replacementMethod } from '../../data-folder/layout.ts';
@@ -15,13 +15,12 @@ import { isUsableStore } from '../contents/accounts.ts';
 import { checkpointDatabase, hasLog } from '../contents/databases.ts';
 import { countUsers, isSameServer, readServerId, readServerUrl } from '../contents/server.ts';
 import type { Progress } from '../tasks/run-task.ts';
-import { judgePeople, type UserIndexes } from './people.ts';
+import { findRevertedAddresses, judgePeople, type UserIndexes } from './people.ts';
 import { formatPlan, type Plan, type PlanSummary, summarizePlan } from './plan-report.ts';
 import { type PresentRecords, withPresentRecords } from './present-records.ts';
 import { recordsTasks } from './records.ts';
 import { type BackupDescription, describeBackup, describeServer, type RestoreResult } from './restore-report.ts';
 import {
-  askToKeep,
   choosePasswords,
   countNewerPasswords,
   notCompared,
@@ -40,6 +39,8 @@ export interface RestoreOptions extends PasswordOptions {
   readonly mysql?: string | undefined;
   /** Fails instead of installing the backup's accounts. */
   readonly keepAccounts?: boolean | undefined;
+  /** Skips the questions. */
+  readonly yes?: boolean | undefined;
   /** Stops after the plan, and asks nothing. */
   readonly dryRun?: boolean | undefined;
 }
@@ -84,8 +85,9 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   const keepsAccounts = prepared.accounts === 'kept';
   if (!keepsAccounts && keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
   const warnings = [...prepared.warnings];
+  const revertedAddresses = findRevertedAddresses(userIndexes);
   const review = async (plan: Plan | undefined) => {
-    announce(formatPlan(prepared.accounts, plan, store), context);
+    announce(formatPlan({ accounts: prepared.accounts, revertedAddresses, store }, plan), context);
     if (!keepsAccounts && isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
   };
   let records: StagedRecords;
@@ -112,6 +114,7 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
     folder,
     ...description,
     ...prepared,
+    revertedAddresses,
     usersWithDeletedData: (deletedData?.count ?? 0) + (emptyAtUpgrade?.count ?? 0),
     savedPasswords: records.savedPasswords,
     plan: records.plan,
@@ -150,15 +153,15 @@ async function stageRecords(
   const users = await tasks.plan();
   const people = judgePeople(users, userIndexes);
   const newer = countNewerPasswords(people.flatMap(({ current }) => current ?? []));
-  const plan = { present: present.state, isFolderNewer, passwords: choosePasswords(newer, context), people };
+  const passwords = choosePasswords(context);
+  const plan = { present: present.state, isFolderNewer, passwords, people };
   await review(plan);
-  const passwords = plan.passwords === 'ask' && !dryRun ? await askToKeep(newer) : plan.passwords;
   if (!dryRun) await tasks.apply({ users, keepsPasswords: passwords === 'keep' });
-  const isCompared = isFolderNewer && present.uri !== undefined;
-  const result = isCompared
-    ? passwordResult(newer, passwords, context)
-    : notCompared(isFolderNewer ? 'unreadable' : 'not-listed', context);
-  return { ...result, plan: summarizePlan({ ...plan, passwords }, { namesAll: dryRun }) };
+  const result =
+    present.uri === undefined
+      ? notCompared(present.state === 'other-server' ? 'not-listed' : 'unreadable', context)
+      : passwordResult(newer, passwords);
+  return { ...result, plan: summarizePlan(plan, { namesAll: dryRun }) };
 }
 
 /** Takes the server id and the number of users from the staged files, because older manifests lack them. */
@@ -182,7 +185,7 @@ function announce(text: string, { json, choosesArchive, output }: RestoreContext
 }
 
 /**
- * Asks before another server's backup replaces the folder's users. Scripts have no terminal, and get only a warning.
+ * Asks before another server's backup replaces the folder's users. Without a terminal, that needs `--yes`.
  * @returns the warning, if the folder has users
  */
 async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Promise<readonly string[]> {
@@ -192,9 +195,8 @@ async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Prom
   if (users === 0) return [];
   const server = describeServer({ serverId: await readServerId(folder), serverUrl: await readServerUrl(folder) });
   const owner = `another server: ${server}; users: ${users}`;
-  const mustAsk = process.stdin.isTTY && yes !== true && dryRun !== true;
-  if (mustAsk && !(await askYesNo(`${folder} belongs to ${owner}. Replace its users and their data?`)))
-    throw new Error('nothing was restored');
+  if (yes !== true && dryRun !== true)
+    await confirmOrRefuse(`${folder} belongs to ${owner}. Replace its users and their data?`, 'nothing was restored');
   return [`Warning: ${folder} belonged to ${owner}. Its users and their data were replaced.`];
 }
 

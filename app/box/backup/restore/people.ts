@@ -20,7 +20,7 @@ type Access = 'current' | 'earlierPassword' | 'deletedAccount' | 'newStorage';
 export type Verdict = StorageReason | Exclude<Access, 'current'>;
 
 export interface Person {
-  /** The email address, or else the account's uid or the Sync uid. */
+  /** The email address, or else the account's uid or the Sync uid. No two people have the same name. */
   readonly name: string;
   readonly verdict: Verdict;
   /** The plan for the uid that the person's devices use after the restore. */
@@ -32,7 +32,8 @@ export interface Person {
 
 interface JudgedUid {
   readonly plan: UserPlan;
-  readonly name: string;
+  /** The Sync uid stands in for an unknown owner. */
+  readonly owner: string;
   readonly accessAfter: Access;
   /** Whether the backup has data that devices could read at its time. */
   readonly isUsableInBackup: boolean;
@@ -59,14 +60,32 @@ export function judgePeople(plans: readonly UserPlan[], userIndexes: UserIndexes
     const owner = user?.owner ?? plan.owner;
     return {
       plan,
-      name: owner === undefined ? `Sync uid ${uid}` : nameOf(owner, [remaining, backup, present]),
+      owner: owner ?? `Sync uid ${uid}`,
       accessAfter,
       hasAccount: remaining.accounts.get(uidOfUser(owner ?? ''))?.address !== undefined,
       isUsableInBackup: isInBackup && (backupUser === undefined || accessInBackup(uid, backupUser) === 'current'),
       isUsableNow: presentUser === undefined ? !isInBackup : accessNow(uid, presentUser) === 'current',
     };
   });
-  return [...Map.groupBy(judgedUids, ({ name }) => name)].map(([name, owned]) => judgePerson(name, owned));
+  const byOwner = Map.groupBy(judgedUids, ({ owner }) => owner);
+  const nameOf = namesAmong([...byOwner.keys()], [remaining, backup, present]);
+  return [...byOwner].map(([owner, owned]) => judgePerson(nameOf(owner), owned));
+}
+
+export interface RevertedAddress {
+  readonly present: string;
+  readonly restored: string;
+}
+
+/** Lists the accounts that get an earlier email address back. That needs readable present accounts. */
+export function findRevertedAddresses({ backup, present, keepsAccounts }: UserIndexes): readonly RevertedAddress[] {
+  if (keepsAccounts) return [];
+  return [...present.accounts].flatMap(([uid, { address }]) => {
+    const restored = backup.accounts.get(uid)?.address;
+    return address === undefined || restored === undefined || address === restored
+      ? []
+      : { present: address, restored };
+  });
 }
 
 /** A uid can have different owners in the two databases. The plan is about the backup's data, if there is any. */
@@ -95,11 +114,27 @@ function accessIn({ users, accounts }: UserIndex, earlier?: UserIndex): (uid: nu
   };
 }
 
-function nameOf(owner: string, userIndexes: readonly UserIndex[]): string {
-  const address = userIndexes.map(({ accounts }) => accounts.get(uidOfUser(owner))?.address).find(Boolean);
-  if (address === undefined) return owner;
-  const kept = /:kept(\d+)$/.exec(owner)?.[1];
-  return `${address}${isThunderbirdUser(owner) ? ' (Thunderbird)' : ''}${kept === undefined ? '' : ` (kept data ${kept})`}`;
+/**
+ * If several accounts have had an address, all but the one that has it after the restore are named with their uid too.
+ * @param userIndexes the accounts after the restore come first
+ */
+function namesAmong(owners: readonly string[], userIndexes: readonly [UserIndex, ...UserIndex[]]) {
+  const [{ accounts: remaining }] = userIndexes;
+  const addressOf = (uid: string) => userIndexes.map(({ accounts }) => accounts.get(uid)?.address).find(Boolean);
+  const holders = Map.groupBy(new Set([...remaining.keys(), ...owners.map(uidOfUser)]), addressOf);
+  return (owner: string): string => {
+    const uid = uidOfUser(owner);
+    const address = addressOf(uid);
+    if (address === undefined) return owner;
+    const isAmbiguous = remaining.get(uid)?.address === undefined && holders.get(address)?.length !== 1;
+    const kept = /:kept(\d+)$/.exec(owner)?.[1];
+    const notes = [
+      isAmbiguous && `account ${uid}`,
+      isThunderbirdUser(owner) && 'Thunderbird',
+      kept && `kept data ${kept}`,
+    ];
+    return [address, ...notes.filter(Boolean).map((note) => `(${note})`)].join(' ');
+  };
 }
 
 function judgePerson(name: string, judgedUids: readonly JudgedUid[]): Person {

@@ -2,7 +2,7 @@
 
 import { escapeForTerminal } from '../../../platform/terminal/terminal-text.ts';
 import { RECORDS_FILE } from '../../data-folder/layout.ts';
-import type { Person, Verdict } from './people.ts';
+import type { Person, RevertedAddress, Verdict } from './people.ts';
 import type { PresentRecords } from './present-records.ts';
 import { countOf, type PasswordChoice } from './saved-passwords.ts';
 
@@ -27,7 +27,7 @@ const VERDICT_TEXTS: Readonly<Record<Verdict, (wording: Wording) => string>> = {
   emptyAtUpgrade: () =>
     'NOT restored: Sync data stays empty, because version 0.8.0 or earlier did not record whether the user deleted it or a device wiped it',
   newStorage: ({ source }) => `NOT restored, because the user's storage was replaced after the ${source}`,
-  joinedLater: ({ stays }) => `${stays}, because the backup has none`,
+  joinedLater: ({ stays, source }) => `${stays}, because the ${source} has none`,
   unfinishedInBackup: ({ stays }) => `${stays}, because the backup caught the first sync unfinished`,
   unassigned: () => 'Sync data is LOST, because no account uses it after the restore',
   empty: () => 'No Sync data',
@@ -44,7 +44,6 @@ export const NOT_RESTORED = [
 const NEWER_PASSWORDS_TEXTS: Readonly<Record<PasswordChoice, string>> = {
   keep: 'newer saved passwords stay',
   discard: 'newer saved passwords are LOST, and deleted ones come back',
-  ask: 'newer saved passwords stay if you keep them, and are otherwise LOST',
 };
 
 interface Detail {
@@ -68,11 +67,11 @@ const DETAILS = {
   },
   otherKeys: {
     has: ({ current }) => current?.passwords.hasOtherKeys === true,
-    text: () => "newer saved passwords are LOST, because the backup's Sync keys do not decrypt them",
+    text: ({ source }) => `newer saved passwords are LOST, because the ${source}'s Sync keys do not decrypt them`,
   },
-  passwordSyncOn: {
-    has: ({ current }) => current?.resumesPasswordSync === true,
-    text: () => "sync of passwords is turned on again, with the backup's passwords, so deleted ones may come back",
+  typesStayOff: {
+    has: ({ current }) => (current?.types.turnedOff.length ?? 0) > 0,
+    text: (_, { current }) => describeTurnedOff(current?.types.turnedOff ?? []),
   },
   historyKept: { has: ({ current }) => current?.history === 'kept', text: () => 'present password history stays' },
   historyLost: {
@@ -83,6 +82,10 @@ const DETAILS = {
         : 'present password history is LOST',
   },
 } as const satisfies Record<string, Detail>;
+
+function describeTurnedOff(types: readonly string[]): string {
+  return `data types that the user has turned off stay off and are NOT restored (${types.slice(0, NAMES_MAX).join(', ')})`;
+}
 
 type GroupName = Exclude<Verdict, 'empty'> | keyof typeof DETAILS;
 
@@ -148,17 +151,28 @@ function namesOf(people: readonly Person[]): readonly string[] {
   return people.map(({ name }) => name);
 }
 
+interface AccountsPlan {
+  readonly accounts: 'kept' | 'restored';
+  readonly revertedAddresses: readonly RevertedAddress[];
+  readonly store: AccountsStore;
+}
+
 /** @param plan undefined if the restore changes no Sync data */
-export function formatPlan(accounts: 'kept' | 'restored', plan: Plan | undefined, store: AccountsStore): string {
+export function formatPlan({ accounts, revertedAddresses, store }: AccountsPlan, plan: Plan | undefined): string {
   const lines = [
     accounts === 'kept'
       ? 'The present accounts stay.'
       : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end. A changed email address goes back too, so its old mailbox can reset the password.',
+    ...formatRevertedAddresses(revertedAddresses),
     ...(plan === undefined
       ? ['The backup has no Sync data.']
       : [...formatPeople(plan, 'backup'), ...recoveryAdvice(plan, store)]),
   ];
   return formatLines(lines);
+}
+
+export function formatRevertedAddresses(addresses: readonly RevertedAddress[]): readonly string[] {
+  return addresses.map(({ present, restored }) => `An email address goes back: ${present} -> ${restored}`);
 }
 
 export function formatCopyPlan(plan: Plan, isHistoryGone: boolean): string {
@@ -168,7 +182,7 @@ export function formatCopyPlan(plan: Plan, isHistoryGone: boolean): string {
   return formatLines([...formatPeople(plan, 'copy'), ...history]);
 }
 
-function formatLines(lines: readonly string[]): string {
+export function formatLines(lines: readonly string[]): string {
   return escapeForTerminal(['Plan:', ...lines.map((line) => `  ${line}`)].join('\n'));
 }
 

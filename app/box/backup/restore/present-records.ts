@@ -87,11 +87,14 @@ async function open(options: PresentOptions, scratch: Record<'copy' | 'salvage',
   return { state: 'intact', uri: immutableUri(migrated) };
 }
 
-/** Whether the database has anything that must outlast the restore of a copy. */
-export function hasHistoryOrDeletions({ uri }: PresentRecords): boolean {
+/** Whether the database has anything that must outlast the restore of a copy: a history, deletions or later writes. */
+export function outlastsCopy({ uri }: PresentRecords, copy: string): boolean {
   if (uri === undefined) return false;
   using database = new DatabaseSync(uri, { readOnly: true });
-  const select = 'SELECT 1 FROM passwordHistorySettings UNION ALL SELECT 1 FROM dataDeletions WHERE deletedAt > 0';
+  database.prepare('ATTACH ? AS copy').run(immutableUri(copy));
+  const select = `SELECT 1 FROM main.passwordHistorySettings UNION ALL SELECT 1 FROM main.dataDeletions WHERE deletedAt > 0
+    UNION ALL SELECT 1 FROM main.users AS present LEFT JOIN copy.users AS copied USING (uid)
+    WHERE present.modified > ifnull(copied.modified, 0)`;
   return database.prepare(select).get() !== undefined;
 }
 

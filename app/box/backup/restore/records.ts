@@ -14,6 +14,7 @@ import { tryParseJson } from '../../../platform/text/json-depth.ts';
 import { inTransaction, openRecords } from '../../../services/syncstorage/sqlite/database.ts';
 import { ERASE_ALL_HISTORIES } from '../../../services/syncstorage/sqlite/password-history/schema.ts';
 import { type Progress, runTask, type Task } from '../tasks/run-task.ts';
+import { noteChoiceTimes, repeatChoice } from './data-types.ts';
 import { carryHistories } from './password-history.ts';
 import type { PresentRecords } from './present-records.ts';
 import { IS_NEWER_PASSWORD, readUserFacts } from './user-facts.ts';
@@ -60,9 +61,9 @@ export function recordsTasks(restore: RecordsRestore, progress: Progress) {
 
 /** @throws RecordsRefused if a newer release wrote the backup */
 export function planRecords(restore: RecordsRestore): readonly UserPlan[] {
-  const { present, assignedUids, now } = restore;
+  const { present, assignedUids, isFolderNewer, now } = restore;
   using database = openWithPresent(restore);
-  const facts = readUserFacts(database, { hasPresent: present.uri !== undefined, assignedUids, now });
+  const facts = readUserFacts(database, { hasPresent: present.uri !== undefined, assignedUids, isFolderNewer, now });
   return facts.map((user) => planUser(user, restore));
 }
 
@@ -73,13 +74,12 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
   const uidsFrom = (source: string) => uidsWhere(({ storage }) => STORAGE_SOURCES[storage] === source);
   const restored = uidsFrom('backup');
   const kept = uidsFrom('present');
-  const lists = {
-    restored,
-    kept,
-    // The users whose devices must upload again. Devices know a copy's sync ids, and a salvaged storage lacks most collections.
-    renewed: [...(isCopy ? [] : restored), ...(present.state === 'salvaged' ? kept : [])],
-    withNewerPasswords: uidsWhere(({ passwords }) => keepsPasswords && passwords.records > 0),
-  };
+  const withNewerPasswords = uidsWhere(({ passwords }) => keepsPasswords && passwords.records > 0);
+  const withLaterChoice = users.filter(({ types }) => types.turnedOff.length + types.turnedOn.length > 0);
+  const merged = new Set([...withNewerPasswords, ...withLaterChoice.map(({ uid }) => uid)]);
+  // The users whose devices must upload again. Devices know a copy's sync ids, and a salvaged storage lacks most collections.
+  const renewed = [...(isCopy ? merged : restored), ...(present.state === 'salvaged' ? kept : [])];
+  const lists = { restored, kept, renewed, withNewerPasswords };
   // A write-ahead log would hold a second copy of the data that stays. A rollback journal has no added pages.
   database.exec('PRAGMA main.journal_mode = DELETE');
   inTransaction(database, () => {
@@ -91,8 +91,10 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
     database.exec(ERASE_ALL_HISTORIES);
     database.exec(isCopy ? dropStorages('uid IN kept') : `${DROP_BATCHES}; ${dropStorages('uid NOT IN restored')}`);
     if (present.uri !== undefined) copyFromPresent(database, restore);
+    for (const user of withLaterChoice) repeatChoice(database, user);
     advanceTimestamps(database, now);
     renewMetaRecords(database);
+    noteChoiceTimes(database, users);
     const uids = uidsWhere(({ history }) => history === 'kept');
     if (present.uri !== undefined) carryHistories(database, { uids, isFolderNewer, now });
   });
@@ -111,10 +113,13 @@ function copyFromPresent(database: DatabaseSync, { isFolderNewer, isCopy, keepsA
   // Because of the triggers, SQLite first writes all of a statement's rows to a temporary file.
   const copyRecords = database.prepare(COPY_RECORDS_OF_USER);
   for (const { uid } of database.prepare('SELECT uid FROM kept').all()) copyRecords.run(uid ?? null);
+  database.exec(ADD_MISSING_PASSWORDS);
+  database.prepare(COPY_NEWER_PASSWORDS).run(now, Number(isFolderNewer));
+  // No timestamp is reused even if the clock is behind.
+  database.exec(keepLatest('users', 'modified', isFolderNewer ? 'true' : 'uid IN renewed'));
   if (!isFolderNewer) return;
   if (keepsAccounts) database.exec(FOLLOW_PRESENT_ACCOUNTS);
-  database.exec(`${COPY_URLS_AND_TIMESTAMPS}; ${ADD_MISSING_PASSWORDS}`);
-  database.prepare(COPY_NEWER_PASSWORDS).run(now);
+  database.exec(COPY_URLS);
 }
 
 /** Discards unfinished batch uploads. */
@@ -134,10 +139,8 @@ const keepLatest = (table: string, time: string, condition = 'true') =>
  */
 const FOLLOW_PRESENT_ACCOUNTS = `DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM present.addresses);
   ${keepLatest('revokedUsers', 'revokedAt')}; ${keepLatest('revokedTokens', 'revokedBefore')}`;
-/** No timestamp is reused even if the clock is behind. */
-const COPY_URLS_AND_TIMESTAMPS = `
-  INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM present.addresses ORDER BY present.addresses.rowid;
-  ${keepLatest('users', 'modified')}`;
+const COPY_URLS =
+  'INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM present.addresses ORDER BY present.addresses.rowid';
 const HAS_NO_OTHER_OWNER = `uid NOT IN (
   SELECT uid FROM main.owners AS restored JOIN present.owners AS later USING (uid) WHERE restored.owner <> later.owner)`;
 /** The next restore must still find each deletion. */

@@ -48,15 +48,23 @@ import { type Progress, TaskEnded } from '../tasks/run-task.ts';
 import { withLockedFolder } from './folder-lock.ts';
 import { checkSpaceForMounted } from './install.ts';
 import { erasePasswordHistory, hasPasswordHistory, readOffSwitches } from './password-history.ts';
-import { judgePeople } from './people.ts';
-import { formatCopyPlan, type Plan, type PlanSummary, summarizePlan } from './plan-report.ts';
-import { hasHistoryOrDeletions, type PresentRecords, withPresentRecords } from './present-records.ts';
+import { findRevertedAddresses, judgePeople, type RevertedAddress } from './people.ts';
+import {
+  formatCopyPlan,
+  formatLines,
+  formatRevertedAddresses,
+  type Plan,
+  type PlanSummary,
+  summarizePlan,
+} from './plan-report.ts';
+import { outlastsCopy, type PresentRecords, withPresentRecords } from './present-records.ts';
 import { recordsTasks } from './records.ts';
 import { describeReplaced, formatDryRun } from './restore-report.ts';
+import { choosePasswords, type PasswordChoice, type PasswordOptions } from './saved-passwords.ts';
 
 const REPLACED_FOLDER_PATTERN = /before-restore-\d+$/;
 
-interface CopyOptions {
+interface CopyOptions extends PasswordOptions {
   readonly data: string;
   readonly json: boolean;
   readonly yes?: boolean | undefined;
@@ -80,6 +88,7 @@ interface Outcome {
   /** The folder that holds the replaced files. */
   readonly replaced: string | null;
   readonly plan?: PlanSummary | undefined;
+  readonly revertedAddresses?: readonly RevertedAddress[];
   readonly warning?: string | undefined;
 }
 
@@ -100,7 +109,7 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
   if (!existsSync(folder)) throw new Error(`${folder} does not exist: specify the data folder with --data`);
   const decide = async () => {
     const staging = startStaging(folder);
-    const stagingOptions = { staging, dryRun, progress: progressLine(options) };
+    const stagingOptions = { staging, dryRun, passwords: choosePasswords(options), progress: progressLine(options) };
     const choice = await compare(file, folder, stagingOptions);
     const announce = (text: string) => (options.json ? output.error(text) : output.log(text));
     announce(formatSides(choice));
@@ -121,11 +130,9 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
   ).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
   const refusal = dryRun ? undefined : adviseOnCopies(folder).refusal;
   const warnings = [result.warning, refusal].filter((warning) => warning !== undefined);
-  const { name, copy, present, setAside, replaced, plan = null } = result;
-  if (options.json)
-    output.log(
-      JSON.stringify({ data: folder, database: name, copy, present, setAside, replaced, warnings, plan, dryRun }),
-    );
+  const { name, copy, present, setAside, replaced, plan = null, revertedAddresses = [] } = result;
+  const details = { setAside, replaced, warnings, plan, revertedAddresses, dryRun };
+  if (options.json) output.log(JSON.stringify({ data: folder, database: name, copy, present, ...details }));
   else for (const line of dryRun ? formatDryRun([]) : [...formatOutcome(result), ...warnings]) output.log(line);
 }
 
@@ -194,6 +201,7 @@ async function keepUntouchedCopy(folder: string, name: string): Promise<string |
 interface StagingOptions {
   readonly staging: string;
   readonly dryRun: boolean;
+  readonly passwords: PasswordChoice;
   readonly progress: Progress;
 }
 
@@ -217,9 +225,10 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
   const merged = isOutdated ? await mergeWithPresent(folder, offSwitches, options) : undefined;
   const plan = merged && summarizePlan(merged, { namesAll: options.dryRun });
   const isHistoryGone = hadHistory && !hasPasswordHistory(staged);
-  const consequence = merged && formatCopyPlan(merged, isHistoryGone);
+  const revertedAddresses = name === ACCOUNTS_FILE ? await compareAddresses(folder, staging) : [];
+  const consequence = merged ? formatCopyPlan(merged, isHistoryGone) : formatAddressPlan(revertedAddresses);
   if (!(await confirm('Move the present database aside, and install the copy?', consequence)))
-    return { ...UNCHANGED, plan };
+    return { ...UNCHANGED, plan, revertedAddresses };
   await checkSpaceForMounted(folder, staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
@@ -228,14 +237,23 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
     flushToDiskSync(dirname(reported.path));
   }
   const warning = 'Its password history was erased, because it could bring back versions that users have erased since.';
-  return { setAside: null, replaced, plan, warning: isHistoryGone ? warning : undefined };
+  return { setAside: null, replaced, plan, revertedAddresses, warning: isHistoryGone ? warning : undefined };
+}
+
+async function compareAddresses(folder: string, staging: string): Promise<readonly RevertedAddress[]> {
+  const [backup, present] = await Promise.all([readFolderUserIndex(staging), readFolderUserIndex(folder)]);
+  return findRevertedAddresses({ backup, present, keepsAccounts: false });
+}
+
+function formatAddressPlan(addresses: readonly RevertedAddress[]): string | undefined {
+  return addresses.length === 0 ? undefined : formatLines(formatRevertedAddresses(addresses));
 }
 
 /** Plans the restore of a Sync database, and carries the plan out on the staged copy. */
 async function mergeWithPresent(
   folder: string,
   offSwitches: readonly string[],
-  { staging, progress }: StagingOptions,
+  { staging, passwords, progress }: StagingOptions,
 ): Promise<Plan> {
   const file = realPathOf(join(staging, RECORDS_FILE));
   const situation = { isFolderNewer: false, isCopy: true, keepsAccounts: true, assignedUids: undefined };
@@ -244,16 +262,16 @@ async function mergeWithPresent(
     isOpened = true;
     const restore = { ...situation, file, present, now: toSyncTime(Date.now()) };
     // Even planning would migrate the copy, which an older release might then refuse.
-    const isMerged = hasHistoryOrDeletions(present);
+    const isMerged = outlastsCopy(present, file);
     const tasks = recordsTasks(restore, progress);
     const users = isMerged ? await tasks.plan() : [];
-    if (isMerged) await tasks.apply({ users, keepsPasswords: false });
+    if (isMerged) await tasks.apply({ users, keepsPasswords: passwords === 'keep' });
     else erasePasswordHistory(file, offSwitches);
     const userIndexes = { backup: EMPTY_USER_INDEX, present: await readFolderUserIndex(folder), keepsAccounts: true };
     return {
       present: present.state,
       isFolderNewer: false,
-      passwords: 'discard',
+      passwords,
       people: judgePeople(users, userIndexes),
     };
   };

@@ -3,6 +3,7 @@
 import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../platform/firefox/password-advice.ts';
 import { escapeForTerminal } from '../../../platform/terminal/terminal-text.ts';
 import type { BackupManifest } from '../archive/manifest.ts';
+import type { RevertedAddress } from './people.ts';
 import { NOT_RESTORED, type PlanSummary } from './plan-report.ts';
 import { countOf, describeSavedPasswords, type SavedPasswords } from './saved-passwords.ts';
 import type { PreparedRestore } from './staging.ts';
@@ -28,6 +29,7 @@ export function describeBackup(backup: BackupDescription): string {
 export interface RestoreResult extends PreparedRestore, BackupDescription {
   readonly folder: string;
   readonly hasLocalAccounts: boolean;
+  readonly revertedAddresses: readonly RevertedAddress[];
   /** The number of users whose Sync data is not restored because they deleted it after the backup. */
   readonly usersWithDeletedData: number;
   readonly savedPasswords: SavedPasswords;

@@ -1,18 +1,16 @@
 /** Decides whether a restore keeps the saved passwords that are newer than the backup, and words the result. */
 
-import { askWithDefaultYes } from '../../../platform/terminal/ask.ts';
 import { RECORDS_FILE } from '../../data-folder/layout.ts';
-import { BACKUPS_FILE } from '../archive/manifest.ts';
 import type { UserPlan } from './user-plan.ts';
 
 const WHY_NOT_COMPARED = {
-  'not-listed': `this backup is not listed in the data folder's file \`${BACKUPS_FILE}\``,
+  'not-listed': "the data folder is another server's",
   unreadable: `the data folder's ${RECORDS_FILE} was missing, damaged, or changed by a newer release`,
   'no-sync-data': 'the backup has no Sync data',
 };
 
 export type WhyNotCompared = keyof typeof WHY_NOT_COMPARED;
-export type PasswordChoice = 'keep' | 'discard' | 'ask';
+export type PasswordChoice = 'keep' | 'discard';
 
 interface NewerPasswords {
   /** The number of records that can be kept. */
@@ -24,15 +22,12 @@ interface NewerPasswords {
 }
 
 export interface SavedPasswords extends NewerPasswords {
-  /** Only a dry run is `undecided`, because it does not ask. */
-  readonly outcome: 'kept' | 'discarded' | 'undecided' | 'none-to-keep' | WhyNotCompared;
+  readonly outcome: 'kept' | 'discarded' | 'none-to-keep' | WhyNotCompared;
 }
 
 export interface PasswordOptions {
-  /** Undefined if neither `--keep-passwords` nor `--no-keep-passwords` was given. */
+  /** Undefined keeps those that can be read. True fails if the Sync database is too damaged for that. */
   readonly keepPasswords?: boolean | undefined;
-  /** Skips the questions. */
-  readonly yes?: boolean | undefined;
 }
 
 export const PASSWORDS_NOT_KEPT = `nothing was restored, because the data folder's ${RECORDS_FILE} is damaged, and its newer saved passwords cannot be read. To restore without them, pass --no-keep-passwords`;
@@ -45,9 +40,8 @@ export function countNewerPasswords(users: readonly UserPlan[]): NewerPasswords 
   };
 }
 
-export function choosePasswords(newer: NewerPasswords, { keepPasswords, yes }: PasswordOptions): PasswordChoice {
-  if (keepPasswords !== undefined) return keepPasswords ? 'keep' : 'discard';
-  return newer.records > 0 && process.stdin.isTTY && yes !== true ? 'ask' : 'discard';
+export function choosePasswords({ keepPasswords }: PasswordOptions): PasswordChoice {
+  return keepPasswords === false ? 'discard' : 'keep';
 }
 
 export interface PasswordResult {
@@ -61,38 +55,14 @@ export function notCompared(reason: WhyNotCompared, { keepPasswords }: PasswordO
   return { savedPasswords, warnings: keepPasswords === true ? [warning] : [] };
 }
 
-/** @param choice the operator's reply, if they were asked */
-export function passwordResult(
-  newer: NewerPasswords,
-  choice: PasswordChoice,
-  options: PasswordOptions,
-): PasswordResult {
-  const { keepPasswords } = options;
+export function passwordResult(newer: NewerPasswords, choice: PasswordChoice): PasswordResult {
   const warnings: string[] = [];
-  if (newer.usersWithOtherKeys > 0 && keepPasswords !== false)
+  if (newer.usersWithOtherKeys > 0 && choice === 'keep')
     warnings.push(
       `Warning: the newer saved passwords of ${countOf(newer.usersWithOtherKeys, 'user')} cannot be kept, because their Sync keys differ from those in the backup.`,
     );
   if (newer.records === 0) return { savedPasswords: { outcome: 'none-to-keep', ...newer }, warnings };
-  if (keepPasswords === undefined && choosePasswords(newer, options) === 'discard')
-    warnings.push(
-      'Warning: newer saved passwords were discarded, because --keep-passwords was not given. Until the box is started, you can still keep them: see "Change your choice" in docs/self-hosting/backups.md.',
-    );
-  const outcomes = { keep: 'kept', discard: 'discarded', ask: 'undecided' } as const;
-  return { savedPasswords: { outcome: outcomes[choice], ...newer }, warnings };
-}
-
-/** @throws Error if the operator cancels the question */
-export async function askToKeep(newer: NewerPasswords): Promise<PasswordChoice> {
-  const question = [
-    `Since the backup, devices have uploaded ${describeNewer(newer)}.`,
-    'If you keep them, saved passwords that were deleted since the backup stay deleted.',
-    'If you do not, those come back, but changed ones can revert on every device.',
-    'Keep the newer saved passwords?',
-  ];
-  const reply = await askWithDefaultYes(question.join('\n'));
-  if (reply === 'canceled') throw new Error('nothing was restored, because the question got neither yes nor no');
-  return reply === 'yes' ? 'keep' : 'discard';
+  return { savedPasswords: { outcome: choice === 'keep' ? 'kept' : 'discarded', ...newer }, warnings };
 }
 
 /** The sentences with which a restore ends. */

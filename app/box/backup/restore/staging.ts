@@ -37,7 +37,7 @@ import { CASES, chooseCase, type RestoreCase } from './restore-case.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 
 const SECURITY_ROLLBACK =
-  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. Tell your users.';
+  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. So did changed email addresses, whose old mailboxes can reset the password. Tell your users.';
 const RETIREMENT_ROLLBACK =
   'Users who were retired since the backup are no longer retired: run `picl-idp users retire` again.';
 

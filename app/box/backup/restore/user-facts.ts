@@ -2,6 +2,7 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import { isUnfinished, parseMetaGlobal } from '../../../services/syncstorage/lease/meta-global.ts';
+import { parseChoice, readChoiceTimes } from './data-types.ts';
 import { type HistoryFacts, NO_DATA, type UserData, type UserFacts } from './user-plan.ts';
 
 type Schema = 'main' | 'present';
@@ -11,17 +12,18 @@ interface FactsOptions {
   readonly assignedUids: readonly number[] | undefined;
   /** Whether `present` is attached. */
   readonly hasPresent: boolean;
+  readonly isFolderNewer: boolean;
   /** Hundredths of a second since the epoch. */
   readonly now: number;
 }
 
 /** @returns the users of both databases, ordered by uid */
 export function readUserFacts(database: DatabaseSync, options: FactsOptions): readonly UserFacts[] {
-  const { hasPresent, now } = options;
+  const { hasPresent, isFolderNewer, now } = options;
   const assignedUids = options.assignedUids && new Set(options.assignedUids);
   const backup = readUserData(database, 'main');
   const present = hasPresent ? readUserData(database, 'present') : undefined;
-  const passwordRows = hasPresent ? database.prepare(COMPARE_PASSWORDS).all(now) : [];
+  const passwordRows = hasPresent ? database.prepare(COMPARE_PASSWORDS).all(now, Number(isFolderNewer)) : [];
   const passwords = new Map(passwordRows.map((row) => [Number(row['uid']), row]));
   const histories = hasPresent ? readHistories(database) : undefined;
   const backupOwners = readOwners(database, 'main');
@@ -73,22 +75,23 @@ function readUserData(database: DatabaseSync, schema: Schema): ReadonlyMap<numbe
   const select =
     database.prepare(`SELECT uid, ifnull(modified, 0) AS modified, ifnull(deletedAt, 0) AS deletedAt, emptiedAt,
       ${hasRow('collections')} AS hasData,
-      ${hasRow('leases')} AS hasLease, ${payloadOf(schema, 'meta', 'syncids')} IS NOT NULL AS hasSyncIds,
+      ${hasRow('leases')} AS hasLease, ${payloadOf(schema, 'meta', 'syncids')} AS syncIds,
       ${payloadOf(schema, 'meta', 'global')} AS metaGlobal
     FROM (SELECT uid FROM ${schema}.collections UNION SELECT uid FROM ${schema}.dataDeletions) AS source
     LEFT JOIN ${schema}.users USING (uid) LEFT JOIN ${schema}.dataDeletions USING (uid)`);
+  const choiceTimes = readChoiceTimes(database, schema);
   const users = new Map<number, UserData>();
-  for (const { uid, modified, deletedAt, emptiedAt, hasData, hasLease, hasSyncIds, metaGlobal } of select.iterate()) {
+  for (const { uid, modified, deletedAt, emptiedAt, hasData, hasLease, syncIds, metaGlobal } of select.iterate()) {
     const meta = metaGlobal === null ? undefined : parseMetaGlobal(String(metaGlobal));
     // The storage service reports such a record as missing once its lease has expired.
-    const isAbandoned = meta !== undefined && isUnfinished(meta) && hasLease === 1 && hasSyncIds === 0;
+    const isAbandoned = meta !== undefined && isUnfinished(meta) && hasLease === 1 && syncIds === null;
     users.set(Number(uid), {
       modified: Number(modified),
       hasData: hasData === 1,
       isFirstSyncFinished: meta !== undefined && !isAbandoned,
       deletedAt: Number(deletedAt),
       isEmptySinceUpgrade: hasData === 0 && emptiedAt === modified,
-      declinesPasswords: meta?.declined.includes('passwords') === true && !meta.engines?.includes('passwords'),
+      types: parseChoice(String(metaGlobal), String(syncIds), choiceTimes.get(Number(uid)) ?? 0),
     });
   }
   return users;
@@ -96,11 +99,13 @@ function readUserData(database: DatabaseSync, schema: Schema): ReadonlyMap<numbe
 
 /**
  * Matches a present password `record` of the user `source.uid` that is newer than the backup's. A deleted password is an
- * encrypted record like any other. One that has expired at the time `?1` counts as absent.
+ * encrypted record like any other. One that has expired at the time `?1` counts as absent. Unless the folder is known
+ * to be newer (`?2`), the record must be later than the user's last write in the backup, which may have wiped it.
  */
 export const IS_NEWER_PASSWORD = `(record.expires IS NULL OR record.expires > ?1) AND record.modified > ifnull((
   SELECT restored.modified FROM main.collections JOIN main.records AS restored ON collection = number
-  WHERE uid = source.uid AND name = 'passwords' AND id = record.id), -1)`;
+  WHERE uid = source.uid AND name = 'passwords' AND id = record.id), -1)
+  AND (?2 OR record.modified > (SELECT modified FROM main.users WHERE uid = source.uid))`;
 
 const COMPARE_PASSWORDS = `SELECT uid,
     ${payloadOf('main', 'crypto', 'keys')} = ${payloadOf('present', 'crypto', 'keys')} AS hasSameKeys,

@@ -3,6 +3,13 @@
  * records.ts carries the plan out, and people.ts works out what it means for each person. A user is a Sync uid.
  */
 
+/** The data types that a user syncs, and those that they have turned off. */
+export interface TypeChoice {
+  readonly on: readonly string[];
+  readonly off: readonly string[];
+  readonly chosenAt: number;
+}
+
 /** What one of the two databases holds for a user. Times are Sync timestamps. */
 export interface UserData {
   readonly modified: number;
@@ -13,8 +20,7 @@ export interface UserData {
   readonly deletedAt: number;
   /** Whether the storage was empty at the upgrade from 0.8.0 or earlier, and has had no write since. */
   readonly isEmptySinceUpgrade: boolean;
-  /** Whether the user has turned the sync of passwords off. */
-  readonly declinesPasswords: boolean;
+  readonly types: TypeChoice;
 }
 
 export const NO_DATA: UserData = {
@@ -23,7 +29,7 @@ export const NO_DATA: UserData = {
   isFirstSyncFinished: false,
   deletedAt: 0,
   isEmptySinceUpgrade: false,
-  declinesPasswords: false,
+  types: { on: [], off: [], chosenAt: 0 },
 };
 
 export interface HistoryFacts {
@@ -41,7 +47,7 @@ export interface UserFacts {
   readonly isAssigned: boolean;
   readonly backup: UserData;
   readonly present: UserData;
-  /** The number of present password records that the backup lacks, or has with an earlier timestamp. */
+  /** The number of present password records that are newer than the backup. */
   readonly newerPasswords: number;
   /** Whether both databases have the same `crypto/keys`. */
   readonly hasSameKeys: boolean;
@@ -72,12 +78,20 @@ export const STORAGE_SOURCES = {
 
 export type StorageReason = keyof typeof STORAGE_SOURCES;
 
-/** Changes since the backup. Each one is lost unless the operator keeps the newer saved passwords. */
+/** Changes since the backup. Each one is lost with `--no-keep-passwords`. */
 export interface PasswordChanges {
   /** The number of records that can be copied into the restored storage. */
   readonly records: number;
   /** Whether there are newer records that the restored keys would not decrypt. These are always lost. */
   readonly hasOtherKeys: boolean;
+}
+
+/** How the user's later choice of data types differs from the backup's. */
+interface TypeChanges {
+  readonly turnedOff: readonly string[];
+  readonly turnedOn: readonly string[];
+  /** The time of the choice that holds after the restore. */
+  readonly chosenAt: number;
 }
 
 export interface UserPlan {
@@ -89,8 +103,7 @@ export interface UserPlan {
   readonly isInBackup: boolean;
   readonly hasPresentData: boolean;
   readonly passwords: PasswordChanges;
-  /** Whether the backup's choice of data types undoes the user's later choice not to sync passwords. */
-  readonly resumesPasswordSync: boolean;
+  readonly types: TypeChanges;
   readonly history: 'none' | 'kept' | 'lost';
 }
 
@@ -99,29 +112,41 @@ const NO_CHANGES: PasswordChanges = { records: 0, hasOtherKeys: false };
 export function planUser(facts: UserFacts, situation: Situation): UserPlan {
   const { uid, backup, present, owners } = facts;
   const storage = chooseStorage(facts, situation);
-  const isCompared = storage === 'restored' && situation.isFolderNewer;
+  const isCompared = storage === 'restored' && (situation.isFolderNewer || !hasOtherOwner(facts));
+  const types = findTypeChanges(backup.types, isCompared ? present.types : backup.types);
   return {
     uid,
     owner: owners.backup ?? owners.present,
     storage,
     isInBackup: backup.hasData,
     hasPresentData: present.hasData,
-    passwords: isCompared ? findPasswordChanges(facts) : NO_CHANGES,
-    resumesPasswordSync: isCompared && present.declinesPasswords && !backup.declinesPasswords,
+    passwords: isCompared && !types.turnedOff.includes('passwords') ? findPasswordChanges(facts) : NO_CHANGES,
+    types: STORAGE_SOURCES[storage] === 'present' ? findTypeChanges(present.types, present.types) : types,
     history: chooseHistory(facts, situation),
   };
 }
 
-function chooseStorage(
-  { isAssigned, backup, present, owners }: UserFacts,
-  { isFolderNewer }: Situation,
-): StorageReason {
-  if (!backup.hasData && !(isFolderNewer && present.hasData)) return 'empty';
+function hasOtherOwner({ owners }: UserFacts): boolean {
+  return owners.backup !== undefined && owners.present !== undefined && owners.backup !== owners.present;
+}
+
+function findTypeChanges(backup: TypeChoice, present: TypeChoice): TypeChanges {
+  if (present.chosenAt <= backup.chosenAt) return { turnedOff: [], turnedOn: [], chosenAt: backup.chosenAt };
+  return {
+    turnedOff: present.off.filter((name) => !backup.off.includes(name)),
+    turnedOn: present.on.filter((name) => backup.off.includes(name)),
+    chosenAt: present.chosenAt,
+  };
+}
+
+function chooseStorage(facts: UserFacts, { isFolderNewer, isCopy }: Situation): StorageReason {
+  const { isAssigned, backup, present } = facts;
+  const isPresentNewer = isFolderNewer || (isCopy && present.modified > backup.modified && !hasOtherOwner(facts));
+  if (!backup.hasData && !(isPresentNewer && present.hasData)) return 'empty';
   if (!isAssigned) return 'unassigned';
   if (!backup.hasData) return 'joinedLater';
   // A deletion's timestamp shows that this storage is the newer one, even if the folder as a whole may not be.
-  const hasOtherOwner = owners.backup !== undefined && owners.present !== undefined && owners.backup !== owners.present;
-  if (present.deletedAt > backup.modified && !hasOtherOwner) return 'deletedData';
+  if (present.deletedAt > backup.modified && !hasOtherOwner(facts)) return 'deletedData';
   if (!isFolderNewer) return 'restored';
   if (present.isEmptySinceUpgrade && present.modified > backup.modified) return 'emptyAtUpgrade';
   if (present.hasData && !backup.isFirstSyncFinished) return 'unfinishedInBackup';

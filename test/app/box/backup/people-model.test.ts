@@ -109,15 +109,19 @@ async function act({ person, kind, isPurged }: Action): Promise<void> {
 
 /** What a reader of the plan expects, and whether it warns of data that stays in the backup or is lost. */
 function promised(stdout: string, person: number, data: Record<'backup' | 'present', string | undefined>) {
-  const entries = readPlan(stdout).filter(({ name }) => name === addressOf(person));
-  const text = entries.flatMap(({ verdict, details }) => [verdict, ...details]).join('; ');
+  const textOf = (list: ReturnType<typeof readPlan>) =>
+    list.flatMap(({ verdict, details }) => [verdict, ...details]).join('; ');
+  // An account that does not have the address after the restore is named with its uid too.
+  const accounts = readPlan(stdout).filter(({ name }) => name.split(' ')[0] === addressOf(person));
+  const entries = accounts.filter(({ name }) => name === addressOf(person));
+  const text = textOf(entries);
   const source =
     (text.includes('comes from the backup') && 'backup') || (/present Sync data stays/i.test(text) && 'present');
   return {
-    isNamedOnce: entries.length <= 1,
+    isNamedOnce: new Set(accounts.map(({ name }) => name)).size === accounts.length,
     decrypts: source ? (data[source] ?? 'the promised data does not exist') : undefined,
-    isBackupExplained: data.backup === undefined || /comes from the backup|NOT restored|LOST/.test(text),
-    isPresentExplained: data.present === undefined || /comes from the backup|stays|LOST/.test(text),
+    isBackupExplained: data.backup === undefined || /comes from the backup|NOT restored|LOST/.test(textOf(accounts)),
+    isPresentExplained: data.present === undefined || /comes from the backup|stays|LOST/.test(textOf(accounts)),
   };
 }
 

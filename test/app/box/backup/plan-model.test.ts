@@ -24,6 +24,7 @@ const START_MS = 1_800_000_000_000;
 const USERS_MAX = 10;
 const META = {
   unfinished: { syncID: 'id' },
+  unfinishedOff: { syncID: 'id', declined: ['passwords'] },
   on: { syncID: 'id', engines: { passwords: {} }, declined: [] },
   off: { syncID: 'id', engines: {}, declined: ['passwords'] },
 };
@@ -31,6 +32,8 @@ const META = {
 /** Every payload is the number of the step that wrote it. */
 interface Storage {
   meta?: keyof typeof META | undefined;
+  /** The step that wrote `meta`. */
+  chosenAt?: number;
   keys?: number;
   bookmark?: number;
   passwords: Record<string, number>;
@@ -42,6 +45,8 @@ interface User {
   history: number[];
   /** The step of the last "Delete synced data". */
   deletedAt: number;
+  /** The step of the last write, or of the restore that renewed the storage. */
+  modified: number;
 }
 
 interface Model {
@@ -81,7 +86,7 @@ const round = fc.record({
 });
 type Round = typeof round extends fc.Arbitrary<infer Value> ? Value : never;
 
-const newUser = (): User => ({ storage: { passwords: {} }, history: [], deletedAt: 0 });
+const newUser = (): User => ({ storage: { passwords: {} }, history: [], deletedAt: 0, modified: 0 });
 const hasData = ({ meta }: Storage) => meta !== undefined;
 
 interface Actor {
@@ -100,11 +105,12 @@ function actAsDevice({ uid, user, step, database, writer }: Actor, { kind, pick 
     write('meta', 'global', META[meta]);
     database.exec(`DELETE FROM leases WHERE uid = ${uid}`);
     if (meta === 'unfinished') database.exec(`INSERT INTO leases VALUES (${uid}, '{}')`);
-    user.storage.meta = meta;
+    Object.assign(user.storage, { meta, chosenAt: step });
   };
   const addVersions = (...payloads: (number | undefined)[]) =>
     user.history.push(...payloads.filter((payload) => payload !== undefined));
   const { passwords, keys, meta } = user.storage;
+  user.modified = step;
 
   if (kind === 'wipe' || kind === 'start' || meta === undefined) {
     writer.deleteCollections(uid);
@@ -154,7 +160,7 @@ async function act(box: StoppedBox, model: Model, choices: Round['before']): Pro
     database.prepare('INSERT OR IGNORE INTO owners VALUES (?, ?)').run(uid, `user${uid}`);
     if (choice.kind === 'delete') {
       await admin.deleteData(uid, { isByUser: true });
-      model.users[uid] = { ...newUser(), deletedAt: step };
+      model.users[uid] = { ...newUser(), deletedAt: step, modified: step };
     } else if (choice.kind === 'leave' && choice.pick % 3 === 0) {
       await admin.deleteData(uid);
       box.rows(`UPDATE users SET nodeid = 0 WHERE uid = ${uid}`);
@@ -185,10 +191,10 @@ function restoreModel(
       delete user.storage.bookmark;
     }
     const presentKeys = user.storage.keys;
-    const lines = isListed ? [] : forgetUncompared(user, old, backup.step);
+    const lines = isListed ? [] : forgetUncompared(user, old);
     user.deletedAt = Math.max(user.deletedAt, old.deletedAt);
     if (model.assigned.includes(uid))
-      lines.push(...restoreUser(user, old.storage, { ...one, backupStep: backup.step }));
+      lines.push(...restoreUser(user, old.storage, { ...one, backupStep: backup.step, isListed, step: model.step }));
     else lines.push(...dropUser(user, old.storage));
     addReplacedKeys(user, presentKeys);
     for (const line of lines) note(line, uid);
@@ -196,9 +202,10 @@ function restoreModel(
   return plan;
 }
 
-/** Over an unlisted backup, only a later deletion keeps a storage, and an erasure that only the backup knows counts. */
-function forgetUncompared(user: User, old: User, backupStep: number): string[] {
-  if (!hasData(old.storage) || user.deletedAt <= backupStep) user.storage = { passwords: {} };
+/** Over an unlisted backup, only what is later than the backup's storage stays, and an erasure that only the backup knows counts. */
+function forgetUncompared(user: User, old: User): string[] {
+  const later = Object.entries(user.storage.passwords).filter(([, step]) => step > old.modified);
+  user.storage = hasData(old.storage) ? { ...user.storage, passwords: Object.fromEntries(later) } : { passwords: {} };
   if (old.deletedAt <= user.deletedAt || user.history.length === 0) return [];
   user.history = [];
   return ['present password history is LOST'];
@@ -216,7 +223,13 @@ function dropUser(user: User, old: Storage): string[] {
   return lines;
 }
 
-function restoreUser(user: User, old: Storage, options: Round & { readonly backupStep: number }): string[] {
+interface RestoreOptions extends Round {
+  readonly backupStep: number;
+  readonly isListed: boolean;
+  readonly step: number;
+}
+
+function restoreUser(user: User, old: Storage, options: RestoreOptions): string[] {
   const present = user.storage;
   const lines = user.history.length > 0 ? ['present password history stays'] : [];
   const what = options.loss === 'damage' ? 'Only the present saved passwords stay' : 'Present Sync data stays';
@@ -228,14 +241,25 @@ function restoreUser(user: User, old: Storage, options: Round & { readonly backu
       'NOT restored, because the user chose "Delete synced data" or deleted the account after the backup',
       ...(hasData(present) ? [what.charAt(0).toLowerCase() + what.slice(1)] : []),
     ];
-  if (old.meta === 'unfinished' && hasData(present)) return stays('the backup caught the first sync unfinished');
-  user.storage = old;
+  if (options.isListed && old.meta === 'unfinished' && hasData(present))
+    return stays('the backup caught the first sync unfinished');
+  Object.assign(user, { storage: old, modified: options.step });
   return [...lines, 'Sync data comes from the backup', ...mergePasswords(old, present, options)];
 }
 
+/** @returns whether a later choice has turned passwords off */
+function repeatChoice(restored: Storage, { meta, chosenAt = 0 }: Storage): boolean {
+  if (chosenAt <= (restored.chosenAt ?? 0)) return false;
+  restored.chosenAt = chosenAt;
+  if (meta === 'on' && restored.meta === 'off') restored.meta = 'on';
+  if (meta !== 'off' || restored.meta === 'off' || restored.meta === 'unfinishedOff') return false;
+  Object.assign(restored, { meta: restored.meta === 'on' ? 'off' : 'unfinishedOff', passwords: {} });
+  return true;
+}
+
 function mergePasswords(restored: Storage, present: Storage, { keepsPasswords }: Round): string[] {
-  if (present.meta === 'off' && restored.meta !== 'off')
-    return ["sync of passwords is turned on again, with the backup's passwords, so deleted ones may come back"];
+  if (repeatChoice(restored, present))
+    return ['data types that the user has turned off stay off and are NOT restored (passwords)'];
   const newer = Object.entries(present.passwords).filter(([id, step]) => step > (restored.passwords[id] ?? 0));
   if (newer.length === 0) return [];
   if (present.keys !== restored.keys)
@@ -261,7 +285,7 @@ function toStorage(rows: readonly Record<string, unknown>[]): Storage {
     else if (name !== 'meta') storage[name === 'crypto' ? 'keys' : 'bookmark'] = value;
     else {
       const states = Object.keys(META) as (keyof typeof META)[];
-      const text = JSON.stringify({ ...value, syncID: 'id' });
+      const text = JSON.stringify({ syncID: 'id', engines: value.engines, declined: value.declined });
       storage.meta = states.find((state) => JSON.stringify(META[state]) === text);
     }
   }
@@ -279,9 +303,10 @@ function expectModel(box: StoppedBox, model: Model): void {
   for (const [uid, expected] of Object.entries(model.users)) {
     const storage = toStorage(selectRecords.all(uid));
     const history = selectVersions.all(uid).map(({ payload }) => Number(payload));
+    const { chosenAt, ...expectedStorage } = expected.storage;
     expect({ uid, storage, history: history.sort() }).toEqual({
       uid,
-      storage: expected.storage,
+      storage: expectedStorage,
       history: expected.history.toSorted(),
     });
   }
@@ -364,9 +389,9 @@ test.each([SEED, SEED + 1, SEED + 2])(
         database.exec('DROP INDEX recordsById');
       }
       const backup = model.backups[one.backup] ?? newest;
-      const option = one.keepsPasswords ? '--keep-passwords' : '--no-keep-passwords';
+      const option = one.keepsPasswords ? [] : ['--no-keep-passwords'];
       const before = readSecrets(box);
-      const { stdout } = await command('restore', backup.file, '--data', box.folder, option);
+      const { stdout } = await command('restore', backup.file, '--data', box.folder, ...option);
       expectInvariants({ before, after: readSecrets(box), stdout });
       expect(parsePlan(stdout)).toEqual(restoreModel(model, backup, one));
       expectModel(box, model);

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
-import { ANAS, command, fillRecords, GLOBAL, META, PASSWORDS, record, syncIdIn } from '../../../support/cli/backups.ts';
+import { ANAS, command, fillRecords, GLOBAL, PASSWORDS, record, syncIdIn } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
 import { accountOf } from '../../storage/records.ts';
@@ -177,18 +177,6 @@ test('the plan names ten of 3,000 users, and only a dry run with --json names al
   expect(await joined()).toMatchObject({ count: 3000, users: { length: 10 } });
 });
 
-test("a user who has turned password sync off gets the backup's passwords and choice, and the plan says so", async () => {
-  await backUp();
-  box.withRecords((records) => records.deleteCollections(PASSWORDS.uid, 'passwords'));
-  write(META, 'global', JSON.stringify({ ...GLOBAL, declined: ['passwords'] }));
-  const { stdout } = await restore('--keep-passwords');
-  expect(read(PASSWORDS, 'bank')).toBe('old');
-  expect(read(META, 'global')).not.toContain('declined');
-  expect(stdout).toContain(
-    `    ${email}: sync of passwords is turned on again, with the backup's passwords, so deleted`,
-  );
-});
-
 describe('over a damaged Sync database', () => {
   const BENS = { uid: 102, collection: 'passwords' };
   /** Zeroes the page that has the last occurrence of the text. */
@@ -235,14 +223,14 @@ describe('over a damaged Sync database', () => {
         rmSync(at('records.sqlite-wal'));
       },
     ],
-  ])('if %s, --keep-passwords changes nothing, and names the option that continues', async (_name, damage) => {
+  ])('if %s, --keep-passwords changes nothing, and the default continues', async (_name, damage) => {
     damage();
     const before = readFolder();
     await expect(restore('--keep-passwords')).rejects.toThrow('pass --no-keep-passwords');
     // This removes the empty log that reading the accounts has left.
     box.rows('SELECT 1 FROM users');
     expect(readFolder()).toEqual(before);
-    expect((await restore('--no-keep-passwords')).stdout).toContain('damaged. All of it is LOST');
+    expect((await restore()).stdout).toContain('damaged. All of it is LOST');
     expect(read(PASSWORDS, 'bank')).toBe('old');
   });
 });

@@ -12,11 +12,9 @@ const { isTTY } = process.stdin;
 
 let box: StoppedBox;
 let archive: string;
-let reply: 'yes' | 'no' | 'canceled';
 
-jest.doMock('../../../../app/platform/terminal/ask.ts', () => ({
-  askYesNo: async () => reply === 'yes',
-  askWithDefaultYes: async () => reply,
+jest.doMock('node:readline/promises', () => ({
+  createInterface: () => ({ question: async () => 'no', once: () => undefined, close: () => undefined }),
 }));
 
 const restore = (...parameters: string[]) => command('restore', ...parameters, '--data', box.folder);
@@ -32,7 +30,6 @@ beforeEach(async () => {
   await command('backup', archive, '--data', box.folder);
   save('new');
   process.stdin.isTTY = true;
-  reply = 'no';
 });
 afterEach(() => {
   process.stdin.isTTY = isTTY;
@@ -53,10 +50,17 @@ test('after a refusal, a rescued copy is neither installed nor set aside', async
   expect([saved(), existsSync(copy)]).toEqual(['present', true]);
 });
 
-test('newer passwords stay after a canceled question and after a yes', async () => {
-  reply = 'canceled';
-  await expect(restore(archive)).rejects.toThrow('the question got neither yes nor no');
-  reply = 'yes';
+test("without a terminal, only --yes replaces another server's users", async () => {
+  process.stdin.isTTY = false;
+  writeFileSync(join(box.folder, 'backups'), 'b'.repeat(32));
+  await expect(restore(archive)).rejects.toThrow(/nothing was restored.* another server: .* pass --yes/);
+  await restore(archive, '--dry-run');
+  expect(saved()).toBe('new');
+  await restore(archive, '--yes');
+  expect(saved()).toBe('old');
+});
+
+test('nothing is asked about newer passwords, which stay', async () => {
   await restore(archive);
   expect(saved()).toBe('new');
 });

@@ -95,9 +95,11 @@ test('restore shows both sides, installs the copy byte for byte, and can be undo
   expect(await start()).toEqual([]);
 
   const [, replaced] = /The replaced files are in (\S+):/.exec(stdout) ?? [];
+  expect(readFileSync(`${replaced}/records.sqlite`, 'base64')).toBe(before['records.sqlite']);
   const undone = await run('restore', `${replaced}/records.sqlite`);
+  expect(undone.stdout).toContain('Present Sync data stays, because the copy has none (1 user)');
   expect(undone.stdout).toContain('Warning: the replaced database has a later write');
-  expect(readFiles()['records.sqlite']).toBe(before['records.sqlite']);
+  expect(storedPayload()).toBe('old');
 });
 
 test("the present database's log is read without a write, and is moved aside with it", async () => {

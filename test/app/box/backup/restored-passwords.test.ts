@@ -110,13 +110,13 @@ describe('with passwords that were changed, deleted and added after the backup',
     expect(passwordsOf()).toEqual(BEFORE);
   });
 
-  test.each([[[]], [['--yes']]])('a script that passes %j discards them, and gets a warning', async (options) => {
+  test.each([[[]], [['--yes']]])('a script that passes %j keeps them', async (options) => {
     const { stdout, stderr } = await restore('--json', ...options);
     expect(JSON.parse(stdout)).toMatchObject({
-      savedPasswords: { outcome: 'discarded', ...NEWER },
-      warnings: [expect.stringContaining('because --keep-passwords was not given')],
+      savedPasswords: { outcome: 'kept', ...NEWER },
+      warnings: [],
     });
-    expect([passwordsOf(), stderr]).toEqual([BEFORE, '']);
+    expect([passwordsOf(), stderr]).toEqual([AFTER, '']);
   });
 
   test.each([
@@ -136,14 +136,19 @@ describe('with passwords that were changed, deleted and added after the backup',
   });
 
   test("once they are discarded, --keep-passwords finds none until the guide's commands are run", async () => {
-    const { replaced } = await report();
+    const { replaced } = await report('--no-keep-passwords');
     expect((await report('--keep-passwords')).savedPasswords.outcome).toBe('none-to-keep');
     const guide = readFileSync('docs/self-hosting/backups.md', 'utf8');
-    const [, commands = ''] = /#### Change your choice\n.*?```sh\n(.*?)```/s.exec(guide) ?? [];
+    const [, commands = ''] = /#### Change your choice\n.*?`(npx .*?)`/s.exec(guide) ?? [];
     const program = `"${process.execPath}" --no-warnings "${process.cwd()}/app/cli/picl-idp.ts"`;
     const script = commands.replaceAll('before-restore-TIME', basename(replaced)).replace('npx picl-idp', program);
     execSync(script, { cwd: root });
-    await restore('--keep-passwords');
+    expect(passwordsOf()).toEqual(AFTER);
+  });
+
+  test('they are kept even if the folder does not list the backup', async () => {
+    rmSync(join(box.folder, 'backups'));
+    expect(await report()).toMatchObject({ savedPasswords: { outcome: 'kept', ...NEWER } });
     expect(passwordsOf()).toEqual(AFTER);
   });
 
@@ -156,7 +161,6 @@ describe('with passwords that were changed, deleted and added after the backup',
   test.each([
     ['is missing', () => rmSync(recordsFile()), 'unreadable', 'records.sqlite was missing, damaged'],
     ['is too new', () => query('PRAGMA user_version = 99'), 'unreadable', 'changed by a newer release'],
-    ['may be older', () => rmSync(join(box.folder, 'backups')), 'not-listed', 'this backup is not listed'],
   ])('if the current database %s, --keep-passwords says why it has no effect', async (_what, lose, outcome, why) => {
     lose();
     const { savedPasswords, warnings } = await report('--keep-passwords');
