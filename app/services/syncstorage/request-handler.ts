@@ -38,7 +38,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     const { user, method, raw } = request;
     if (user === undefined) throw new Error('the request was not authenticated');
     if (raw.socket.destroyed) return;
-    const { uid, validAt, owner, keyId, tokenId } = user;
+    const { uid, validAt, owner, keyId, tokenId, sessionId } = user;
     const slot = admit(uid, (error) => abortRequest(reply, error, options.report));
     user.slot = slot;
     const userRequest: UserRequest = {
@@ -47,6 +47,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       owner,
       keyId,
       tokenId,
+      sessionId,
       slot,
       // A streamed response also uses this, to read each further page.
       enqueue: (work) => runUserTask(uid, runUnlessEnded(request, { slot, store }, work)),

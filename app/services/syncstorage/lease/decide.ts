@@ -4,7 +4,7 @@
  * Desktop Firefox wipes the storage, stores a `meta/global` without engines, deletes and uploads each collection, and
  * then adds the list of engines. The token that stores the unfinished record gets the lease. A phone takes none, because
  * its first record lists all engines. Firefox never downloads its own unfinished record again, so a former holder would
- * continue its sync and delete its successor's upload. A device is known only by its token, which Firefox renews after
+ * continue its sync and delete its successor's upload. A holder is known by its token, which Firefox renews after
  * 48 minutes. These rules follow the sources of Firefox 153 and of the phones' Sync library.
  */
 
@@ -16,6 +16,8 @@ import { isUnfinished, looksTabsOnly, type MetaGlobal } from './meta-global.ts';
 /** The lease ends this long after its holder's last write. */
 export const IDLE_MS_MAX = 50_000;
 const IDLE_TIME_MAX = toSyncTime(IDLE_MS_MAX);
+/** Applies instead if the holder may only have stalled, because a takeover can lose its newer passwords. */
+const STALL_TIME_MAX = toSyncTime(10 * MINUTE_MS);
 const LEASE_TIME_MAX = toSyncTime(30 * MINUTE_MS);
 /** Firefox repeats a failed sync within 30 minutes. */
 const MISSING_LIST_WAIT = toSyncTime(HOUR_MS);
@@ -27,6 +29,8 @@ const FORMER_HOLDERS_MAX = 4;
 
 interface Holder {
   readonly tokenId: string;
+  /** Undefined if the token names no session, or if release 0.10.0 stored the holder. */
+  readonly sessionId?: string | undefined;
   readonly startedAt: number;
   readonly renewedAt: number;
   /** Whether its last write was outside `meta` and `crypto`, which shows that it has downloaded its keys. */
@@ -69,6 +73,8 @@ export type Operation =
 export interface Situation {
   readonly lease: Lease;
   readonly tokenId: string;
+  readonly sessionId: string | undefined;
+  readonly isHolderSignedOut: boolean;
   readonly now: number;
   /** The stored `meta/global`. */
   readonly stored: MetaGlobal | undefined;
@@ -140,11 +146,11 @@ function decideChange(operation: Operation, situation: Situation): Decision {
 }
 
 function startFirstSync(operation: PutMeta, situation: Situation): Decision {
-  const { lease, tokenId, now, stored } = situation;
+  const { lease, tokenId, sessionId, now, stored } = situation;
   if (isHolder(situation)) return { lease: renew(situation, operation) };
   if (stored !== undefined && !isAbandoned(situation)) return { lease };
   const replacesRecord = stored !== undefined;
-  const holder = { tokenId, startedAt: now, renewedAt: now, hasKeys: false, mustWipe: replacesRecord };
+  const holder = { tokenId, sessionId, startedAt: now, renewedAt: now, hasKeys: false, mustWipe: replacesRecord };
   return { lease: { ...takeOver(situation), holder }, ignoresRecord: replacesRecord };
 }
 
@@ -195,9 +201,21 @@ function isHolder({ lease, tokenId }: Situation): boolean {
 }
 
 /** A clock that was set back must not extend the lease. */
-function isActive({ lease: { holder }, now }: Situation): boolean {
+function isActive(situation: Situation): boolean {
+  const { lease, now } = situation;
+  const { holder } = lease;
   if (holder === undefined) return false;
-  return Math.abs(now - holder.renewedAt) < IDLE_TIME_MAX && Math.abs(now - holder.startedAt) < LEASE_TIME_MAX;
+  const idleTimeMax = mayHaveStalled(holder, situation) ? STALL_TIME_MAX : IDLE_TIME_MAX;
+  return Math.abs(now - holder.renewedAt) < idleTimeMax && Math.abs(now - holder.startedAt) < LEASE_TIME_MAX;
+}
+
+/**
+ * Whether the holder is known to be another device, which can still finish. A caller with the holder's session is that
+ * device after a restart or with a renewed token. With `meta/syncids`, a finished first sync looks like an idle one.
+ */
+function mayHaveStalled(holder: Holder, { sessionId, isHolderSignedOut, hasSyncIds }: Situation): boolean {
+  if (holder.sessionId === undefined || sessionId === undefined) return false;
+  return holder.sessionId !== sessionId && !isHolderSignedOut && !hasSyncIds;
 }
 
 /** Whether another token's lease has expired before its first sync was finished. */

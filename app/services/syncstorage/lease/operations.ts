@@ -10,6 +10,7 @@ import type {
   Caller,
   LeaseUpdate,
   Precondition,
+  RecordStore,
   StoredRecord,
   Target,
   Task,
@@ -42,7 +43,8 @@ interface Permit {
   readonly metaModified?: number | undefined;
 }
 
-export function withLease(users: UserOperations): LeasedOperations {
+export function withLease(store: RecordStore): LeasedOperations {
+  const { users } = store;
   /** A read cannot store a lease, so this does. @returns the lease that the read must then expect */
   function* storeLease(caller: Caller, { leaseUpdate }: Permit): Task<LeaseUpdate | undefined> {
     if (!changesLease(leaseUpdate)) return leaseUpdate;
@@ -67,7 +69,7 @@ export function withLease(users: UserOperations): LeasedOperations {
     *collections(caller, knownModified) {
       const read = (permit: Permit) => readCollections(caller, knownModified, permit);
       try {
-        return yield* runWithLease(users, caller, { kind: 'read-collections' }, read);
+        return yield* runWithLease(store, caller, { kind: 'read-collections' }, read);
       } catch (error) {
         // A holder that uploads through another instance can renew its lease during every attempt.
         throw error instanceof LeaseChanged ? new LeaseHeld() : error;
@@ -76,27 +78,27 @@ export function withLease(users: UserOperations): LeasedOperations {
     record: (target, id) => {
       const kind = readKindOf(target, id);
       if (kind === undefined) return users.record(target, id);
-      return runWithLease(users, target, { kind }, (permit) => readRecord(target, id, permit));
+      return runWithLease(store, target, { kind }, (permit) => readRecord(target, id, permit));
     },
     upload: (target, upload) =>
-      runWithLease(users, target, operationOf(target, upload), ({ leaseUpdate, ignoresRecord, metaModified }) =>
+      runWithLease(store, target, operationOf(target, upload), ({ leaseUpdate, ignoresRecord, metaModified }) =>
         users.upload({ ...target, leaseUpdate }, ignoresRecord ? asIfMissing(upload, metaModified) : upload),
       ),
     delete: (target, deletion) => {
       const kind = deletion.ids === undefined ? 'delete-collection' : 'delete-records';
-      return runWithLease(users, target, { kind, collection: target.collection }, ({ leaseUpdate }) =>
+      return runWithLease(store, target, { kind, collection: target.collection }, ({ leaseUpdate }) =>
         users.delete({ ...target, leaseUpdate }, deletion),
       );
     },
     deleteAll: (caller, check) =>
-      runWithLease(users, caller, { kind: 'wipe' }, ({ leaseUpdate }) =>
+      runWithLease(store, caller, { kind: 'wipe' }, ({ leaseUpdate }) =>
         users.deleteAll({ ...caller, leaseUpdate }, check),
       ),
   };
 }
 
 function* runWithLease<Result>(
-  users: UserOperations,
+  store: RecordStore,
   caller: Caller,
   operation: Operation,
   run: (permit: Permit) => Task<Result>,
@@ -109,7 +111,7 @@ function* runWithLease<Result>(
     try {
       const assumesNoLease = attempt === 1 && !mayTakeLease;
       return yield* run(
-        assumesNoLease ? { leaseUpdate: NO_LEASE } : yield* getPermit(users, caller, tokenId, operation),
+        assumesNoLease ? { leaseUpdate: NO_LEASE } : yield* getPermit(store, caller, tokenId, operation),
       );
     } catch (error) {
       if (!(error instanceof LeaseChanged) || attempt === ATTEMPTS_MAX) throw error;
@@ -118,13 +120,18 @@ function* runWithLease<Result>(
 }
 
 /** @throws StorageRefused */
-function* getPermit(users: UserOperations, caller: Caller, tokenId: string, operation: Operation): Task<Permit> {
+function* getPermit(store: RecordStore, caller: Caller, tokenId: string, operation: Operation): Task<Permit> {
+  const { users } = store;
   const { text, now } = yield* users.readLease(caller);
   const meta = { ...caller, collection: 'meta', leaseUpdate: unchanged(text) };
   const metaGlobal = yield* users.record(meta, 'global');
+  const before: Lease = text === null ? { formerHolders: [] } : JSON.parse(text);
+  const holderSessionId = before.holder?.sessionId;
   const { lease, ignoresRecord, requiresRefresh } = decide(operation, {
-    lease: text === null ? { formerHolders: [] } : JSON.parse(text),
+    lease: before,
     tokenId,
+    sessionId: caller.sessionId,
+    isHolderSignedOut: holderSessionId !== undefined && (yield* store.isSignedOut(holderSessionId)),
     now,
     stored: metaGlobal && parseMetaGlobal(metaGlobal.payload),
     hasSyncIds: (yield* users.record(meta, 'syncids')) !== undefined,

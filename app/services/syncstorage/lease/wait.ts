@@ -11,7 +11,7 @@ import { INTERNAL_LIMITS } from '../limits.ts';
 import { IDLE_MS_MAX } from './decide.ts';
 
 /**
- * Outlasts an idle lease, such as the one that a restarted Firefox held with its previous token. It must stay below the
+ * Outlasts the idle lease that a restarted Firefox held with its previous token. It must stay below the
  * 60 s after which nginx, load balancers and this server's own sockets time out. The phones' Sync library has
  * also waited 60 s since version 152. Older ones time out after 7 to 10 s, which fails that sync.
  */

@@ -16,7 +16,7 @@ const NEVER_MODIFIED = 0;
 
 export function infoRoutes({ store }: RouteOptions): UserRoutes {
   const { users, quotaBytes } = store;
-  const leased = withLease(users);
+  const leased = withLease(store);
   const limits = JSON.stringify(LIMITS);
   const cache = new LRUCache<number, { readonly modified: number; readonly text: string }>({
     ...CACHE_LIMITS,

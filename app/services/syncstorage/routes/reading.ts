@@ -11,8 +11,9 @@ import { formatSyncTime } from '../times.ts';
 import { FORMATS, Listing } from './listing.ts';
 import { parseQuery, type RouteOptions, recordIdParam, targetOf, type UserRequest, type UserRoutes } from './routes.ts';
 
-export function readingRoutes({ store: { users }, report }: RouteOptions): UserRoutes {
-  const leased = withLease(users);
+export function readingRoutes({ store, report }: RouteOptions): UserRoutes {
+  const { users } = store;
+  const leased = withLease(store);
   return {
     *'GET /storage/:collection/:id'(request, reply, user) {
       // The password history page is no device, so its reads must not make the lease trust its token.

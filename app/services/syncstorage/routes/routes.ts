@@ -30,10 +30,11 @@ export type UserRoutes = Readonly<
 const COLLECTION = /^[\w.-]{1,32}$/;
 
 /** @throws StorageRefused 404 for an invalid collection name */
-export function targetOf({ params }: FastifyRequest, { uid, validAt, owner, keyId, tokenId }: Caller): Target {
+export function targetOf({ params }: FastifyRequest, caller: Caller): Target {
+  const { uid, validAt, owner, keyId, tokenId, sessionId } = caller;
   const { collection = '' } = params as { collection?: string };
   if (!COLLECTION.test(collection)) throw new StorageRefused('no such collection', { statusCode: 404 });
-  return { uid, validAt, owner, keyId, tokenId, collection };
+  return { uid, validAt, owner, keyId, tokenId, sessionId, collection };
 }
 
 /** @throws StorageRefused 404 for an invalid record id */

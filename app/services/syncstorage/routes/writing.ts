@@ -22,7 +22,7 @@ const SIZE_HEADER_LIMITS = {
 } as const;
 
 export function writingRoutes({ store, report }: RouteOptions): UserRoutes {
-  const leased = withLease(store.users);
+  const leased = withLease(store);
   function* deleteAll(request: FastifyRequest, reply: FastifyReply, user: UserRequest): Task {
     sendWriteResult(reply, yield* leased.deleteAll(user, preconditionOf(request)), '{}');
   }

@@ -9,6 +9,7 @@ import { historiesCases } from './histories-cases.ts';
 import { inputsCases } from './inputs-cases.ts';
 import { isolationCases } from './isolation-cases.ts';
 import { leaseCases } from './lease-cases.ts';
+import { leaseSessionCases } from './lease-session-cases.ts';
 import { leaseWaitCases } from './lease-wait-cases.ts';
 import { phonesCases } from './phones-cases.ts';
 import { quotaCases } from './quota-cases.ts';
@@ -27,6 +28,7 @@ export function describeProtocol(open: OpenService): void {
   describe('inputs', () => inputsCases(open));
   describe('isolation', () => isolationCases(open));
   describe('lease', () => leaseCases(open));
+  describe('lease and sessions', () => leaseSessionCases(open));
   describe('lease wait', () => leaseWaitCases(open));
   describe('phones', () => phonesCases(open));
   describe('quota', () => quotaCases(open));
