@@ -1,4 +1,4 @@
-/** The storage services of 0.7.0, which knows no leases, and of 0.8.0 share their databases with the current one. */
+/** The storage services of 0.7.0, which knows no leases, and of later releases share their databases with the current one. */
 
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
@@ -69,6 +69,27 @@ test("on MySQL, 0.8.0 and this release obey each other's leases and takeovers", 
     expect(await statusOf(one, 'former', 'DELETE', '/storage/passwords')).toBe(503);
     expect(await statusOf(released, 'third', 'DELETE', '/storage')).toBe(200);
   }
+});
+
+test("on MySQL, 0.10.0 renews a lease that names a session, and this release ends 0.10.0's leases after 50 s", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { current, released } = await startBothOnMysql(cleanup, 'fb0b2c9');
+  const statuses = [];
+  for (const [uid, starter] of [
+    [4, current],
+    [5, released],
+  ] as const) {
+    const holder = { salt: 'holder', sid: 'a'.repeat(64) };
+    await starter.user(uid, holder)('PUT', META, UNFINISHED);
+    expect((await released.user(uid, holder)('PUT', '/storage/passwords/a', { body: {} })).status).toBe(200);
+    const twoMinutesEarlier = "lease ->> '$.holder.renewedAt' - 12000";
+    await sql(
+      `update users set lease = json_set(lease, '$.holder.renewedAt', ${twoMinutesEarlier}) where uid = ${uid}`,
+    );
+    for (const reader of [current, released])
+      statuses.push((await reader.user(uid, { sid: 'b'.repeat(64) })('GET', META)).status);
+  }
+  expect(statuses).toEqual([503, 404, 404, 404]);
 });
 
 test('on MySQL, 0.7.0 and this release serve one first sync', async () => {

@@ -1,5 +1,6 @@
-/** Rolls a box with a password history back to 0.7.0, which knows none, and upgrades it again. */
+/** Rolls a box with a password history back to 0.7.0, which knows none, or to 0.10.0, and upgrades it again. */
 
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
@@ -21,9 +22,9 @@ jest.setTimeout(240_000);
 
 const STORED_VERSIONS = 'SELECT payload FROM passwordVersions ORDER BY payload';
 
-async function prepareReleases() {
+async function prepareReleases(commit = '0fb4384', releasedOptions: readonly string[] = []) {
   const programs = tempDir();
-  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('0fb4384', archive), programs);
+  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf(commit, archive), programs);
   const program = join(programs, 'picl-idp.js');
   const dataFolder = join(tempDir(), 'data');
   const { options } = await fixedPorts();
@@ -37,7 +38,7 @@ async function prepareReleases() {
     program,
     dataFolder,
     onCurrent: runOn({ parameters: [...options, '--password-history', '30'] }),
-    onReleased: runOn({ parameters: options, command: [process.execPath, program, 'start'] }),
+    onReleased: runOn({ parameters: [...options, ...releasedOptions], command: [process.execPath, program, 'start'] }),
   };
 }
 
@@ -93,3 +94,21 @@ test('a restore by 0.7.0 does not bring erased versions back', async () => {
   expect(queryRecords(dataFolder, STORED_VERSIONS)).toEqual(['old of ana', 'old of ben']);
   await onCurrent(async () => expect(unerasedVersions(dataFolder)).toEqual([]));
 });
+
+test.each([[['--password-history', '30']], [['--password-history', '0']], [[]]])(
+  'a start of 0.10.0 with the options %j drops the dates, which it does not maintain',
+  async (options) => {
+    const { dataFolder, onCurrent, onReleased } = await prepareReleases('fb0b2c9', options);
+    const datedLogins = () => queryRecords(dataFolder, 'SELECT id FROM passwordDates');
+    const { credentials } = await onCurrent((box) => createUserWithVersion(box, 'ana'));
+    expect(datedLogins()).toEqual(['a']);
+    const saveLogin = async (box: TestBox) => {
+      const device = await signInDevice(box, credentials);
+      expect((await device('PUT', '/storage/passwords/a', { body: { payload: randomUUID() } })).status).toBe(200);
+    };
+    await onReleased(saveLogin);
+    expect(datedLogins()).toEqual([]);
+    await onCurrent(saveLogin);
+    expect(datedLogins()).toEqual(['a']);
+  },
+);

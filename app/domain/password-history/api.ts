@@ -13,7 +13,7 @@ export interface PasswordVersion {
   readonly id: string;
   /** Encrypted, as it was uploaded. */
   readonly payload: string;
-  /** When it was uploaded. */
+  /** Its timestamp: when it was uploaded, or an earlier date if that upload refilled an empty storage. */
   readonly modified: number;
   /** When it was overwritten or deleted. The records of one upload or wipe share this time. */
   readonly replacedAt: number;

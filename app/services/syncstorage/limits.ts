@@ -57,6 +57,8 @@ export const INTERNAL_LIMITS = {
   passwordHistoryBytes: 10 * MIB,
   /** Earlier `crypto/keys` records per user. Only a fresh start of Sync replaces that record. */
   passwordHistoryKeys: 50,
+  /** Dates of replaced logins per account. A refill can use no more than fit into one batch. */
+  passwordDates: LIMITS.max_total_records,
   /**
    * An upload with more records than this is rejected entirely. In a smaller upload, records beyond `max_post_records`
    * are reported as failed.

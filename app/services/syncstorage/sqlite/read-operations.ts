@@ -2,11 +2,14 @@
 
 import type { Caller, Task, UserOperations } from '../ports.ts';
 import type { Leases } from './leases.ts';
+import type { DeviceActivity } from './password-history/device-activity.ts';
 import type { StorageReader } from './reader.ts';
 
 interface Dependencies {
   readonly reader: StorageReader;
   readonly leases: Leases;
+  /** Undefined unless the password history is recorded. */
+  readonly activity: DeviceActivity | undefined;
   /** Checks that the caller may use the uid, and waits until the user's earlier writes are complete. */
   readonly prepareAccess: (caller: Caller) => Task;
   /** Hundredths of a second since the epoch. */
@@ -15,7 +18,7 @@ interface Dependencies {
 
 type ReadOperations = Pick<UserOperations, 'collections' | 'counts' | 'usage' | 'record' | 'page' | 'readLease'>;
 
-export function createReadOperations({ reader, leases, prepareAccess, now }: Dependencies): ReadOperations {
+export function createReadOperations({ reader, leases, activity, prepareAccess, now }: Dependencies): ReadOperations {
   return {
     *collections(caller, knownModified) {
       yield* prepareAccess(caller);
@@ -42,7 +45,9 @@ export function createReadOperations({ reader, leases, prepareAccess, now }: Dep
     },
     *record(target, id) {
       yield* prepareAccess(target);
-      return reader.record(target, id);
+      const record = reader.record(target, id);
+      if (record !== undefined) activity?.noteDownload(target);
+      return record;
     },
     *page(target, selection, options, check) {
       yield* prepareAccess(target);
@@ -50,7 +55,9 @@ export function createReadOperations({ reader, leases, prepareAccess, now }: Dep
       check?.(modified);
       // No record is newer than its collection, so an unchanged collection needs no query.
       if (modified <= (selection.newer ?? 0)) return { records: [], next: undefined };
-      return reader.page(target, selection, options);
+      const page = reader.page(target, selection, options);
+      if (page.records.length > 0) activity?.noteDownload(target);
+      return page;
     },
     *readLease(caller) {
       yield* prepareAccess(caller);

@@ -72,7 +72,7 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
   const addresses = isWritable ? saveCurrentAddress(database, address) : readAddresses(database);
   const clocks = { now, readUptime: options.readUptime ?? readUptime };
   const historySettings = isWritable ? startRecording(database, passwordHistoryDays, clocks) : undefined;
-  const { days = 0, recordingSince = null, clock } = historySettings ?? {};
+  const { days = 0, recordingSince = null, clock, activity } = historySettings ?? {};
 
   // These must follow the startup writes above, because they stop SQLite from waiting for locks and flushing by itself.
   const writeLock = watchWriteLock(database);
@@ -94,6 +94,7 @@ export function createSqliteStore(database: DatabaseSync, options: SqliteOptions
     isStillDeleted: prepareDataDeletionCheck(database),
     health: createStorageHealth(database, { now: () => performance.now() }),
     history: createHistoryRemoval(database, clock, now),
+    activity,
   };
   const deps = {
     ...components,

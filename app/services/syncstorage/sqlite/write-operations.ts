@@ -8,6 +8,7 @@
 
 import type { Caller, Task, UserOperations } from '../ports.ts';
 import type { Cleaner } from './cleaner.ts';
+import type { DeviceActivity } from './password-history/device-activity.ts';
 import { isHistoryCollection } from './password-history/recording.ts';
 import { validateDeletion, validateUpload, type WriteCheckDependencies } from './write-checks.ts';
 import {
@@ -21,6 +22,8 @@ import {
 
 interface Dependencies extends WriteCheckDependencies, CompletionDependencies {
   readonly cleaner: Cleaner;
+  /** Undefined unless the password history is recorded. */
+  readonly activity: DeviceActivity | undefined;
   /** Checks that the caller may use the uid, and waits until the user's earlier writes are complete. */
   readonly prepareAccess: (caller: Caller) => Task;
   /** Runs the statements in one SQL transaction. */
@@ -30,7 +33,7 @@ interface Dependencies extends WriteCheckDependencies, CompletionDependencies {
 type WriteOperations = Pick<UserOperations, 'upload' | 'delete' | 'deleteAll' | 'updateLease'>;
 
 export function createWriteOperations(deps: Dependencies): WriteOperations {
-  const { reader, writer, batches, cleaner, leases, history, prepareAccess, atomically } = deps;
+  const { reader, writer, batches, cleaner, leases, history, activity, prepareAccess, atomically } = deps;
   return {
     *upload(target, upload) {
       yield* prepareAccess(target);
@@ -43,6 +46,7 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       // The password history is trimmed before each upload, so only the latest writes can take it over its size limits.
       if (affectsHistory) yield* history.trim(target.uid);
       recheckRevocation(deps, target);
+      activity?.noteUpload(target);
 
       // A batch is an upload in several requests, whose records become visible together after the last one.
       const { changes, isLast } = upload;
@@ -72,6 +76,7 @@ export function createWriteOperations(deps: Dependencies): WriteOperations {
       validateDeletion(reader, target, deletion);
       if (isHistoryCollection(collection)) history.eraseIfKeyChanged(target);
       // Without ids, the whole collection is deleted.
+      if (ids === undefined && collection === 'passwords') history.dropDatesIfPasswordsExist(uid);
       const modified =
         ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
       yield* finishCollectionWrite(deps, target);

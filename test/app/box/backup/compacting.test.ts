@@ -6,7 +6,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from '@jest/globals';
 import { compactRecords } from '../../../../app/box/backup/create/compact-records.ts';
-import { ERASE_ALL_HISTORIES } from '../../../../app/services/syncstorage/sqlite/password-history/schema.ts';
+import { openRecords } from '../../../../app/services/syncstorage/sqlite/database.ts';
+import {
+  DATE_GUARDS,
+  ERASE_ALL_HISTORIES,
+} from '../../../../app/services/syncstorage/sqlite/password-history/schema.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
 import { makeStoppedBox } from '../../../support/cli/stopped-box.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
@@ -36,6 +40,20 @@ test.each([
   const content = gunzipSync(readFileSync(file)).toString('latin1');
   expect(content.match(/(ana|ben)-\d+-x/g)).toBeNull();
   expect(content).toContain('sealed keys');
+});
+
+test.each([
+  ['has dates', `${DATE_GUARDS}; INSERT INTO passwordDates VALUES ('ana', 'dated-login', 1, 1, NULL)`],
+  ['is from 0.10.0, without their table', 'DROP TABLE passwordDates'],
+])('if the database %s, its compacted copy has no dates', async (_name, statements) => {
+  const folder = tempDir();
+  const file = join(folder, 'records.sqlite');
+  {
+    using database = openRecords(file);
+    database.exec(`INSERT INTO passwordHistorySettings VALUES (1, 30, 1); ${statements}`);
+  }
+  expect(await compactRecords(folder, { print: () => undefined })).toBe(true);
+  expect(readFileSync(file, 'latin1')).not.toContain('dated-login');
 });
 
 test('a copy without the tables of the history keeps its rows, schema version and incremental vacuum', async () => {

@@ -7,8 +7,18 @@ import type { DatabaseSync } from 'node:sqlite';
 import { isThunderbirdUser } from '../../../../domain/assignments/account-users.ts';
 import { RECORD_OVERHEAD_BYTES } from '../../rules.ts';
 import { inTransaction } from '../steps.ts';
+import { startDating } from './dates.ts';
+import { createDeviceActivity, type DeviceActivity } from './device-activity.ts';
 import { type ExpiryClock, type HostClocks, startExpiryClock } from './expiry-clock.ts';
-import { ERASE_ALL_HISTORIES, INSERT_VERSION, KEYS_BYTES_MAX, ROLLBACK_TRIGGERS } from './schema.ts';
+import {
+  DATE_GUARDS,
+  DROP_ALL_DATES,
+  DROP_DATE_GUARDS,
+  ERASE_ALL_HISTORIES,
+  INSERT_VERSION,
+  KEYS_BYTES_MAX,
+  ROLLBACK_TRIGGERS,
+} from './schema.ts';
 
 /** Whether the collection's records can become versions. */
 export function isHistoryCollection(collection: string): boolean {
@@ -21,6 +31,12 @@ interface HistorySettings {
   readonly recordingSince: number | null;
 }
 
+interface Recording extends HistorySettings {
+  readonly clock: ExpiryClock;
+  /** Undefined if nothing is recorded. */
+  readonly activity?: DeviceActivity;
+}
+
 /**
  * Applies the option to the file, and installs the triggers. Call it after `temp_store` is set, which drops them.
  * @param days undefined keeps the existing versions for the remembered number of days, and 0 erases them
@@ -30,7 +46,7 @@ export function startRecording(
   database: DatabaseSync,
   days: number | undefined,
   clocks: HostClocks,
-): (HistorySettings & { readonly clock: ExpiryClock }) | undefined {
+): Recording | undefined {
   const readSettings = () =>
     database.prepare('SELECT days, recordingSince FROM passwordHistorySettings').get() as HistorySettings | undefined;
   if (!days && readSettings() === undefined) return undefined;
@@ -38,10 +54,12 @@ export function startRecording(
   const started = inTransaction(database, () => {
     if (readSettings() === undefined) database.exec('DELETE FROM passwordHistoryClock');
     database.exec(CLOSE_GAPS);
-    if (days === undefined) database.exec('UPDATE passwordHistorySettings SET recordingSince = NULL');
+    if (days === undefined)
+      database.exec(`UPDATE passwordHistorySettings SET recordingSince = NULL; ${DROP_ALL_DATES}`);
     else {
+      database.exec(DROP_DATE_GUARDS);
       database.prepare(SAVE_SETTINGS).run(days, clocks.now());
-      database.exec(ROLLBACK_TRIGGERS);
+      database.exec(`${DATE_GUARDS}; ${ROLLBACK_TRIGGERS}`);
     }
     const settings = readSettings() as HistorySettings;
     return { ...settings, clock: startExpiryClock(database, settings.days, clocks) };
@@ -49,8 +67,11 @@ export function startRecording(
   database.function('versionSavedAt', () => started.clock.savedAt());
   database.function('isThunderbirdUser', { deterministic: true }, (owner) => Number(isThunderbirdUser(String(owner))));
   database.exec(UPKEEP_TRIGGERS);
-  if (days !== undefined) database.exec(RECORDING_TRIGGERS);
-  return started;
+  if (days === undefined) return started;
+  database.exec(RECORDING_TRIGGERS);
+  const activity = createDeviceActivity(clocks.now);
+  startDating(database, started.clock, activity);
+  return { ...started, activity };
 }
 
 const SAVE_SETTINGS = `INSERT INTO passwordHistorySettings VALUES (1, ?1, ?2)
@@ -104,7 +125,7 @@ const ensureHistory = (collection: string) =>
  */
 const RECORDING_TRIGGERS = `
   CREATE TEMP VIEW recordedCollections AS
-    SELECT number, uid, name, users.modified AS replacedAt, versionSavedAt() AS savedAt,
+    SELECT number, uid, owner, name, users.modified AS replacedAt, versionSavedAt() AS savedAt,
       (SELECT number FROM passwordHistories WHERE passwordHistories.uid = collections.uid) AS history
     FROM collections CROSS JOIN users USING (uid) CROSS JOIN owners USING (uid)
     WHERE name IN ('passwords', 'crypto') AND NOT isThunderbirdUser(owner)

@@ -1,4 +1,4 @@
-/** Removes versions from the password history: by erasure, by age, and beyond a user's limits. */
+/** Removes versions and dates from the password history: by erasure, by age, and beyond a user's limits. */
 
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
 import { INTERNAL_LIMITS } from '../../limits.ts';
@@ -6,8 +6,9 @@ import type { Caller } from '../../ports.ts';
 import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from '../steps.ts';
 import { createEviction, type VersionRow } from './eviction.ts';
 import type { ExpiryClock } from './expiry-clock.ts';
+import { DROP_OWNER_DATES } from './schema.ts';
 
-const { passwordHistoryBytes, passwordHistoryKeys } = INTERNAL_LIMITS;
+const { passwordHistoryBytes, passwordHistoryKeys, passwordDates } = INTERNAL_LIMITS;
 
 export interface HistoryRemoval {
   /** Erases the uid's history and key id, and leaves the versions to `clean`. It advances the account's `erasedAt`. */
@@ -19,11 +20,16 @@ export interface HistoryRemoval {
    * A new key normally comes with a new uid, but a stolen device can keep the old uid after a password reset.
    */
   eraseIfKeyChanged(caller: Caller): void;
-  /** Erases the histories of all the owner's uids, keeps their key ids, and saves the owner's off switch. */
+  /** Erases the owner's dates and the histories of all their uids, keeps their key ids, and saves the owner's off switch. */
   eraseAccount(owner: string, isEnabled: boolean): void;
-  /** Deletes the owner's off switch, and any key id of the owner's uids. */
+  /** Deletes the owner's off switch and dates, and any key id of the owner's uids. */
   forgetAccount(owner: string): void;
-  /** Evicts the user's versions until the limits are met. */
+  /**
+   * Call it before a device deletes only the `passwords` collection. Other devices may not notice that, and would then
+   * miss the next upload's backdated records.
+   */
+  dropDatesIfPasswordsExist(uid: number): void;
+  /** Evicts the user's versions and dates until the limits are met. */
   trim(uid: number): Steps;
   /** Runs one cleanup step. @returns whether more work may remain */
   clean(): boolean;
@@ -78,6 +84,19 @@ export function createHistoryRemoval(
     'DELETE FROM passwordHistoryKeyIds WHERE uid IN (SELECT uid FROM owners WHERE owner = ?)',
   );
   const deleteAccount = database.prepare('DELETE FROM passwordHistoryAccounts WHERE owner = ?');
+  const dropDates = database.prepare(DROP_OWNER_DATES);
+  const findOwnerOfPasswords = database.prepare(
+    "SELECT owner FROM collections JOIN owners USING (uid) WHERE uid = ? AND name = 'passwords'",
+  );
+  const prepareDateRemoval = (where: string, offset = 0) => {
+    const selection = `SELECT owner, id FROM passwordDates WHERE ${where} LIMIT ${STEP_RECORDS} OFFSET ${offset}`;
+    const select = database.prepare(selection);
+    const deleteDates = database.prepare(`DELETE FROM passwordDates WHERE (owner, id) IN (${selection})`);
+    // Nearly always there are none, and the query takes no write lock.
+    return (value: number) => select.get(value) !== undefined && deleteDates.run(value).changes > 0;
+  };
+  const removeExcessDates = prepareDateRemoval('owner = (SELECT owner FROM owners WHERE uid = ?)', passwordDates);
+  const removeExpiredDates = prepareDateRemoval('savedAt <= ?');
 
   const historyOf = (uid: number) => findHistory.get(uid) as HistoryRow | undefined;
   /** @returns whether there were any rows */
@@ -139,15 +158,21 @@ export function createHistoryRemoval(
     eraseAccount: (owner, isEnabled) =>
       inTransaction(database, () => {
         for (const { number } of selectOwned.all(owner)) detach(Number(number));
+        dropDates.run(owner);
         saveAccount.run(owner, Number(isEnabled), now());
       }),
     forgetAccount: (owner) =>
       inTransaction(database, () => {
         deleteAccount.run(owner);
         deleteOwnedKeyIds.run(owner);
+        dropDates.run(owner);
       }),
+    dropDatesIfPasswordsExist: (uid) => {
+      const owner = findOwnerOfPasswords.get(uid)?.['owner'];
+      if (owner !== undefined) dropDates.run(owner);
+    },
     *trim(uid) {
-      while (trimOneStep(historyOf(uid))) yield;
+      while (trimOneStep(historyOf(uid)) || removeExcessDates(uid)) yield;
     },
     clean: () =>
       clock !== undefined &&
@@ -158,6 +183,7 @@ export function createHistoryRemoval(
           cleanAnyErased(),
           trimOneStep(findOversized.get() as HistoryRow | undefined),
           remove(selectExpired(cutoff)) || remove(selectExpiredKeys(cutoff)),
+          removeExpiredDates(cutoff),
         ].includes(true);
       }),
   };

@@ -9,6 +9,7 @@
  * - `passwordHistoryWipes` lists the deleted collections whose records become versions as the cleaner removes them.
  * - `passwordHistoryKeyIds` has the `fxa_kid` of the tokens that wrote each uid's versions.
  * - `passwordHistoryAccounts` is keyed by owner, so that it outlives a uid.
+ * - `passwordDates` is keyed by owner too. `refilledAt` is the timestamp of the last refill that could use the date.
  * - `passwordHistorySettings` has a row once the history has been on. `recordingSince` is NULL while it is off.
  * - `passwordHistoryClock` has the last reading of the clock in `expiry-clock.ts`. An outdated one only delays expiry.
  */
@@ -32,6 +33,11 @@ export const PASSWORD_HISTORY_TABLES = `
   CREATE TABLE IF NOT EXISTS passwordHistoryAccounts (
     owner TEXT PRIMARY KEY, isEnabled INTEGER NOT NULL DEFAULT 1, erasedAt INTEGER NOT NULL
   ) STRICT;
+  CREATE TABLE IF NOT EXISTS passwordDates (
+    owner TEXT NOT NULL, id TEXT NOT NULL, date INTEGER NOT NULL, savedAt INTEGER NOT NULL, refilledAt INTEGER,
+    PRIMARY KEY (owner, id)
+  ) STRICT, WITHOUT ROWID;
+  CREATE INDEX IF NOT EXISTS passwordDatesByAge ON passwordDates (savedAt);
   CREATE TABLE IF NOT EXISTS passwordHistorySettings (
     id INTEGER PRIMARY KEY, days INTEGER NOT NULL, recordingSince INTEGER
   ) STRICT;
@@ -66,7 +72,25 @@ export const ROLLBACK_TRIGGERS = `
   CREATE TRIGGER IF NOT EXISTS noteChangedCollection AFTER UPDATE OF modified ON collections
   WHEN old.name IN ('passwords', 'crypto') BEGIN ${noteGap("old.name = 'crypto'")}; END`;
 
-/** Erases everyone's history in one statement per table. The users' off switches stay. */
+/** Drops the dates (see dates.ts) of the owner that is bound to it. */
+export const DROP_OWNER_DATES = 'DELETE FROM main.passwordDates WHERE owner = ?';
+export const DROP_ALL_DATES = 'DELETE FROM main.passwordDates';
+
+/**
+ * A date that misses a write lets an outdated password win. Every start and every restore of 0.10.0 writes the settings,
+ * and these permanent triggers then drop the dates.
+ */
+export const DATE_GUARDS = `
+  CREATE TRIGGER dropDatesAtChangedSettings AFTER UPDATE ON passwordHistorySettings BEGIN DELETE FROM passwordDates; END;
+  CREATE TRIGGER dropDatesAtDeletedSettings AFTER DELETE ON passwordHistorySettings BEGIN DELETE FROM passwordDates; END`;
+export const DROP_DATE_GUARDS = `
+  DROP TRIGGER IF EXISTS main.dropDatesAtChangedSettings;
+  DROP TRIGGER IF EXISTS main.dropDatesAtDeletedSettings`;
+
+/**
+ * Erases everyone's history in one statement per table. The users' off switches stay. `DATE_GUARDS` drop the dates, so
+ * this also works on a file of 0.10.0, which lacks their table.
+ */
 export const ERASE_ALL_HISTORIES = `
   DROP TRIGGER IF EXISTS main.noteDeletedCollection;
   DROP TRIGGER IF EXISTS main.noteEmptyStorage;
@@ -76,4 +100,5 @@ export const ERASE_ALL_HISTORIES = `
   DELETE FROM main.passwordHistories;
   DELETE FROM main.passwordHistoryKeyIds;
   DELETE FROM main.passwordHistorySettings;
-  DELETE FROM main.passwordHistoryGaps`;
+  DELETE FROM main.passwordHistoryGaps;
+  ${DROP_DATE_GUARDS}`;
