@@ -15,7 +15,7 @@ export function backupCommand(): Command {
     .addOption(
       new Option(
         '--dismiss',
-        "instead of a backup, dismiss the server's notices about vanished or foreign backups",
+        "instead of a backup, dismiss the server's notices about vanished, damaged or foreign backups",
       ).conflicts('verify'),
     )
     .addOption(jsonOption())

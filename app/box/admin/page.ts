@@ -51,7 +51,7 @@ const SERVER = `<div><dt>Version</dt><dd id="version"></dd></div>
 const PASSWORD_HISTORY = '<div><dt>Password history</dt><dd id="password-history"></dd></div>';
 
 const STATUS = `<div><dt>Health</dt><dd id="health"></dd></div>
-<div><dt>Backups</dt><dd><div id="backups"></div><details id="backup-list" hidden><summary>All backups</summary><ul id="backup-files"></ul></details><p class="buttons"><button type="button" id="back-up" class="second" hidden>Back up now</button><button type="button" id="dismiss" class="second" hidden>Dismiss the notice</button></p></dd></div>`;
+<div><dt>Backups</dt><dd><div id="backups"></div><details id="backup-list" hidden><summary>All backups</summary><ul id="backup-files"></ul></details><div id="retention"></div><p class="buttons"><button type="button" id="back-up" class="second" aria-describedby="retention" hidden>Back up now</button><button type="button" id="dismiss" class="second" hidden>Dismiss the notice</button></p></dd></div>`;
 
 const MAIL = `<div><dt>Email</dt><dd><p id="mail"></p><details id="mail-test" hidden><summary>Send a test email</summary>
 <form id="test-email" class="row">

@@ -7,8 +7,8 @@ import { basename } from 'node:path';
 import { singleFlight } from '../../platform/concurrency/bounded-calls.ts';
 import type { Log } from '../../platform/log/log.ts';
 import { DURATION_METRIC, isMetricsReport, REQUESTS_METRIC } from '../../platform/metrics/prometheus.ts';
-import { hasProblem } from '../backup/schedule/monitor.ts';
 import type { BackupScheduler } from '../backup/schedule/scheduler.ts';
+import { hasProblem } from '../backup/schedule/status.ts';
 
 /** Shorter than Prometheus's default scrape timeout of 10 s. */
 const SCRAPE_TIMEOUT_MS = 5000;

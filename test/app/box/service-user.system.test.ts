@@ -160,3 +160,15 @@ test('production starts without its default backup folder, and uses none that an
   await until('the first backup', () => repaired.output().includes('wrote and verified the backup'));
   expect(await monitor()).toBe(200);
 });
+
+test.each([0o500, 0o600, 0o000])('a start reports a backup folder whose mode has become %d', async (mode) => {
+  const backups = join(folder, 'tmp', `backups-${mode}`);
+  const first = await start(['--backups', backups]);
+  await until('the first backup', () => first.output().includes('wrote and verified the backup'));
+  await first.stop();
+  chmodSync(backups, mode);
+  const { url, output } = await start(['--backups', backups]);
+  expect((await fetch(`${url}/__backups__`)).status).toBe(503);
+  expect(output()).toContain(`chmod u+rwX ${backups}"`);
+  expect(output()).not.toContain('vanished');
+});

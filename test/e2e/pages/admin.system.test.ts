@@ -298,7 +298,8 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       writeFileSync(backups, '');
       await button('Back up now').click();
       await statusSays('The backup failed');
-      expect(await page.locator('#backups .warning', { hasText: 'failed' }).textContent()).toContain(backups);
+      expect(await page.locator('#backups .warning', { hasText: 'No backup can' }).textContent()).toContain(backups);
+      expect(await page.locator('#health .warning').textContent()).toBe('The backups need attention.');
       await expectAccessible();
       renameSync(backups, `${backups}.file`);
       renameSync(`${backups}.away`, backups);
@@ -343,9 +344,11 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
       ]);
       expect(await page.locator('#backup-files p').allTextContents()).toEqual([
         expect.stringMatching(/^Verified when written · .*\skB$/),
-        expect.stringMatching(/^Changed or unreadable/),
+        expect.stringMatching(/^Damaged: its size has changed/),
         'Not checked: this server has no record of it',
       ]);
+      expect(await page.locator('#backups .warning').textContent()).toContain(`The backup ${changed} is damaged`);
+      expect(await page.locator('#retention').textContent()).toContain('deleted after 7 days, or once there are 3');
       expect(await page.locator('#backup-list :is(a, button)').count()).toBe(0);
       await expectAccessible();
     });

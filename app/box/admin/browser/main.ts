@@ -67,7 +67,7 @@ onPress('sign-out', async () => {
 });
 whenSessionEnds(() => {
   closeDialog();
-  for (const list of document.querySelectorAll('#users, #rejected, #backup-files')) list.replaceChildren();
+  for (const list of document.querySelectorAll('#users, #rejected, #backup-files, #retention')) list.replaceChildren();
   show('signing-in');
 });
 // Opening a setup link in a tab that already shows the page changes only the fragment.

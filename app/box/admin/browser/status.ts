@@ -2,7 +2,15 @@
 
 import { element, field, onSubmit, UserFacingError } from '../../../services/webhead/pages/browser/form.ts';
 import { formatSize, formatTime } from '../../../services/webhead/pages/browser/formats.ts';
-import type { BackupList, BackupNotice, BackupStatus, ListedBackup } from '../../backup/schedule/status.ts';
+import {
+  type BackupFailure,
+  type BackupList,
+  type BackupNotice,
+  type BackupStatus,
+  hasProblem,
+  type ListedBackup,
+  type RetentionOutlook,
+} from '../../backup/schedule/status.ts';
 import type { ActionResult, HealthCheck, MailStatus, ReplacedFolder, Status, StorageNode } from '../api.ts';
 import { call } from './client.ts';
 import { create, createUsage } from './elements.ts';
@@ -13,7 +21,7 @@ const BACKUP_STATES: Readonly<Record<ListedBackup['state'], string>> = {
   verified: 'Verified when written',
   incomplete: 'Incomplete: some accounts are damaged',
   vanished: 'Vanished from the folder',
-  changed: 'Changed or unreadable since it was written',
+  changed: 'Damaged: its size has changed since it was written',
   unknown: 'Not checked: this server has no record of it',
 };
 
@@ -24,13 +32,14 @@ export async function showStatus(): Promise<Status> {
   const status = await call<Status>('status');
   const { version, checks, disk, nodes, backups, backupList } = status;
   element('version').textContent = version;
-  element('health').replaceChildren(...describeChecks(checks));
+  element('health').replaceChildren(...describeChecks(checks, backups));
   element('disk').replaceChildren(describeDisk(disk));
   element('capacity').replaceChildren(...describeNodes(nodes));
   element('backups').replaceChildren(...describeBackups(backups));
   element('backup-list').hidden = (backupList?.backups.length ?? 0) === 0;
   element('backup-files').replaceChildren(...(backupList === null ? [] : describeBackupList(backupList)));
   element('back-up').hidden = backups === null;
+  element('retention').replaceChildren(...(backups === null ? [] : describeRetention(backups.retention)));
   element('dismiss').hidden = !backups?.notices.some(({ canDismiss }) => canDismiss);
   showReplacedFolders(status.replacedFolders ?? []);
   if (hasMailSection) {
@@ -101,12 +110,13 @@ export async function dismissNotices(): Promise<string> {
   return 'The notice is dismissed.';
 }
 
-function describeChecks(checks: readonly HealthCheck[]): readonly HTMLElement[] {
+function describeChecks(checks: readonly HealthCheck[], backups: BackupStatus | null): readonly HTMLElement[] {
   const failures = checks.flatMap(({ name, failure }) =>
     failure === null
       ? []
       : [create('p', 'warning', create('strong', '', `${name} fails: `), `${failure.reason}. ${failure.fix}`)],
   );
+  if (backups !== null && hasProblem(backups)) failures.push(create('p', 'warning', 'The backups need attention.'));
   const passing = checks.filter(({ failure }) => failure === null).map(({ name }) => name);
   const summary = failures.length === 0 ? [create('p', '', 'All checks pass')] : failures;
   return [...summary, create('p', 'hint', `Passing: ${passing.join(', ') || 'none'}`)];
@@ -149,7 +159,7 @@ function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
   const { folder, isRunning, last, failure, isOverdue, nextAt, timeZone, count } = backups;
   const warnings = [...backups.omissions];
   if (isOverdue) warnings.unshift('A backup is overdue.');
-  if (failure !== undefined) warnings.unshift(`The backup of ${formatTime(failure.at)} failed: ${failure.reason}`);
+  if (failure !== undefined) warnings.unshift(describeFailure(failure));
   const next = isRunning ? 'One is running now' : `Next: ${formatTime(nextAt)}`;
   return [
     create('p', '', last === undefined ? 'None yet' : `Last: ${formatTime(last.madeAt)}, ${formatSize(last.bytes)}`),
@@ -158,6 +168,20 @@ function describeBackups(backups: BackupStatus | null): readonly HTMLElement[] {
     create('p', 'hint', `${next}. ${count} kept in `, create('code', '', folder)),
     create('p', 'hint', `Time zone of the nightly backup: ${timeZone}`),
   ];
+}
+
+function describeFailure({ kind, at, reason }: BackupFailure): string {
+  return kind === 'folder'
+    ? `No backup can be written: ${reason}`
+    : `The backup of ${formatTime(at)} failed: ${reason}`;
+}
+
+function describeRetention({ days, extrasMax, deletedByNext }: RetentionOutlook): readonly HTMLElement[] {
+  const rule = `A manual backup is deleted after ${days} ${days === 1 ? 'day' : 'days'}, or once there are ${extrasMax} newer manual ones. To keep it, rename its file.`;
+  const deletions = deletedByNext.map((name) =>
+    create('p', 'hint', 'Backing up now deletes ', create('code', '', name)),
+  );
+  return [create('p', 'hint', rule), ...deletions];
 }
 
 function describeBackupList({ backups, omitted }: BackupList): readonly HTMLElement[] {

@@ -5,13 +5,12 @@
  * work.
  */
 
-import { access, constants, lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { lstat, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { flushToDisk } from '../../../platform/files/atomic-file.ts';
-import { describeFileError, ignoreMissing, isFileError } from '../../../platform/files/file-errors.ts';
+import { ignoreMissing } from '../../../platform/files/file-errors.ts';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
 import type { Log } from '../../../platform/log/log.ts';
-import { explain } from '../../../platform/text/explain.ts';
 import { nextSteadyTime, type Uptime } from '../../../platform/time/steady-clock.ts';
 import { readManifest } from '../archive/archive.ts';
 import { describeExposure } from '../archive/disk.ts';
@@ -20,16 +19,17 @@ import type { BackupManifest } from '../archive/manifest.ts';
 import type { ArchiveRequest } from './backup-process.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { type BackupHistory, type HistoryChange, openHistory, updateHistory, type WrittenBackup } from './history.ts';
+import { assertUsable, describeFailure, readContents } from './inspect-folder.ts';
 import { listBackups } from './list.ts';
 import { chooseName } from './names.ts';
 import { presentBackups, withForeignBackups, withNoticesDismissed, withPresence } from './notices.ts';
-import { type Retention, selectExpired } from './retention.ts';
-import type { BackupList } from './status.ts';
+import { EXTRAS_MAX, type Retention, selectExpired } from './retention.ts';
+import type { BackupList, RetentionOutlook } from './status.ts';
 
 export interface BackupFolderOptions {
   readonly folder: string;
   /** Set if the operator has not named the folder. It creates and checks the folder at every refresh. */
-  readonly provideDefault?: (() => Promise<void>) | undefined;
+  readonly checkDefault?: (() => Promise<void>) | undefined;
   readonly dataFolder: string;
   readonly retention: Retention;
   /** Creates and verifies an archive. */
@@ -44,11 +44,20 @@ interface BackupRequest extends Pick<WrittenBackup, 'madeAt' | 'pendingMigration
 /** Calls of `refresh` and `add` must not overlap. */
 export interface BackupFolder {
   readonly path: string;
+  /** Whether the operator has named no folder. */
+  readonly isDefault: boolean;
+  /** Set if the folder was unusable when it was opened. */
+  readonly failureAtStart?: string | undefined;
   /** Returns the history as it was last read or written. Does not access the disk. */
   history(): BackupHistory;
   /** Lists the backups as of the latest `refresh` or `add`. Does not access the disk. */
   list(): BackupList;
-  /** Reads the folder, and records in the history which of this server's backups are still there. */
+  /** Says which backups `add` would delete for this request. Does not access the disk. */
+  outlook(request: BackupRequest): RetentionOutlook;
+  /**
+   * Reads the folder, and records in the history which of this server's backups are still there.
+   * @throws if the folder is unusable
+   */
   refresh(): Promise<void>;
   /**
    * Looks for foreign backups: those that may have users and were made from another data folder. If there are any,
@@ -65,7 +74,7 @@ export interface BackupFolder {
 }
 
 interface ManagedFolder extends BackupFolder {
-  /** Refreshes the history, checks that the folder is writable, and removes the work folders of killed backups. */
+  /** Refreshes the history, and removes the work folders of killed backups. */
   prepare(): Promise<void>;
 }
 
@@ -83,11 +92,11 @@ export async function openBackupFolder(options: BackupFolderOptions): Promise<Ba
     // The operator has switched folders. Errors are ignored, because the previous folder may no longer exist.
     await removeWorkFolders(previousFolder, workPrefixOf(history)).catch(() => undefined);
   }
-  if (previousFolder === folder || options.provideDefault !== undefined) {
+  if (previousFolder === folder || backupFolder.isDefault) {
     // A named folder that has held backups is not created again: if it is missing, its disk is probably not mounted.
     // That must fail the backups, but not the start of the server. The same holds for any error of a default folder.
-    await prepare().catch((err: unknown) => log.error({ reason: describeFailure(err) }, `${folder} is unusable`));
-    return backupFolder;
+    const failureAtStart = await prepare().then(() => undefined, describeFailure);
+    return { ...backupFolder, failureAtStart };
   }
   await createFolder(folder);
   await prepare();
@@ -99,39 +108,28 @@ function manageFolder(options: BackupFolderOptions, initialHistory: BackupHistor
   const workPrefix = workPrefixOf(initialHistory);
   let history = initialHistory;
   /** All names in the folder at the latest `refresh`, including files that this server did not write. */
-  let fileNames = new Set<string>();
+  let fileNames: ReadonlySet<string> = new Set();
   let hasWarnedOfPermissions = false;
 
   const saveHistory = async (change: HistoryChange) => {
     history = await updateHistory(dataFolder, history, change);
   };
 
-  const checkAccess = () => access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
-
-  /** An unusable default folder has not stopped the start, so it must show in the status before a backup is due. */
-  const checkDefault = async () => {
-    try {
-      await options.provideDefault?.().then(checkAccess);
-    } catch (error) {
-      // No `cause`, which `describeFailure` would repeat.
-      throw new Error(`${describeFailure(error)}. To use another folder, set --backups (BOX_BACKUPS)`);
-    }
+  const recordContents = async () => {
+    const contents = await readContents(folder, history.backups);
+    await saveHistory((current) => withPresence(current, folder, contents.found));
+    fileNames = contents.fileNames;
   };
 
-  const refresh = async () => {
-    const names = new Set(await readdir(folder).catch(() => []));
-    const candidates = history.backups.filter(({ name }) => names.has(name));
-    const presentNames = await findUnchanged(folder, candidates);
-    await saveHistory((current) => withPresence(current, folder, presentNames));
-    fileNames = names;
-    await checkDefault();
-  };
+  const checkFolder = options.checkDefault ?? (() => assertUsable(folder));
+
+  // If both fail, the error of the check wins, because it names the folder and not one of its files.
+  const refresh = () => recordContents().finally(checkFolder);
 
   const prepare = async () => {
     // `refresh` saves the history. A new history must be saved before any work folder exists, because the next start
     // recognizes this server's work folders by the history's `serverId`.
     await refresh();
-    await checkAccess();
     await removeWorkFolders(folder, workPrefix);
   };
 
@@ -171,10 +169,16 @@ function manageFolder(options: BackupFolderOptions, initialHistory: BackupHistor
   const deleteExpired = async () => {
     for (const { name } of selectExpired(presentBackups(history), retention)) {
       await rm(join(folder, name), { force: true });
-      fileNames.delete(name);
+      fileNames = fileNames.difference(new Set([name]));
       await saveHistory((current) => withoutBackup(current, name));
       log.info(`deleted the expired backup ${name}`);
     }
+  };
+
+  const outlook = ({ madeAt, uptime }: BackupRequest): RetentionOutlook => {
+    const next = { name: '', madeAt, steadyAt: nextSteadyTime(history.backups.at(-1), madeAt, uptime) };
+    const expired = selectExpired([...presentBackups(history), next], retention);
+    return { days: retention.days, extrasMax: EXTRAS_MAX, deletedByNext: expired.map(({ name }) => name) };
   };
 
   const add = async (request: BackupRequest, signal: AbortSignal) => {
@@ -205,8 +209,10 @@ function manageFolder(options: BackupFolderOptions, initialHistory: BackupHistor
 
   return {
     path: folder,
+    isDefault: options.checkDefault !== undefined,
     history: () => history,
     list: () => listBackups(history, fileNames),
+    outlook,
     dismissNotices: () => saveHistory(withNoticesDismissed),
     refresh,
     prepare,
@@ -231,16 +237,6 @@ async function createFolder(folder: string): Promise<void> {
   chownFromRoot(folder, ownerOfFolder(dirname(folder)));
 }
 
-/** Returns the names of the backups that are still reachable, regular files of the recorded size. */
-async function findUnchanged(folder: string, backups: readonly WrittenBackup[]): Promise<ReadonlySet<string>> {
-  const present = new Set<string>();
-  for (const { name, bytes } of backups) {
-    const stats = await lstat(join(folder, name)).catch(() => undefined);
-    if (stats?.isFile() === true && stats.size === bytes) present.add(name);
-  }
-  return present;
-}
-
 /** Whether the folder has a backup that is not from this data folder and may have users. An unreadable one counts. */
 async function hasForeignBackups(folder: string, dataFolder: string): Promise<boolean> {
   const { archives, unreadable } = await listArchives(folder);
@@ -256,9 +252,4 @@ async function removeWorkFolders(folder: string, prefix: string): Promise<void> 
 /** Removes a work folder, with retries, because the child process of a killed backup may still be writing to it. */
 function removeFolder(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true, maxRetries: 3 });
-}
-
-/** Explains to the operator why a refresh or a backup failed. */
-export function describeFailure(error: unknown): string {
-  return isFileError(error) ? `${error.path} cannot be used: ${describeFileError(error, error.path)}` : explain(error);
 }

@@ -7,6 +7,7 @@ import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner
 import type { Environment } from '../../../platform/settings/config.ts';
 import { isMountPoint } from '../../data-folder/layout.ts';
 import { isWithinFolder } from '../../options/config.ts';
+import { assertUsable, describeFailure } from './inspect-folder.ts';
 
 /** The image sets this variable to `/backups`. It has no `BOX_` prefix, because it also applies beside options. */
 export const BACKUP_VOLUME_VARIABLE = 'PICL_IDP_BACKUP_VOLUME';
@@ -14,14 +15,24 @@ export const BACKUP_VOLUME_VARIABLE = 'PICL_IDP_BACKUP_VOLUME';
 export interface DefaultFolder {
   readonly path: string;
   /** Creates the folder if necessary. @throws if backups must not be written to it */
-  provide(): Promise<void>;
+  check(): Promise<void>;
 }
 
 export function defaultBackupFolder(dataFolder: string, environment: Environment): DefaultFolder {
   const volume = environment[BACKUP_VOLUME_VARIABLE];
-  if (volume) return { path: volume, provide: () => assertMounted(volume) };
+  if (volume) return { path: volume, check: () => checkDefault(volume, assertMounted) };
   const path = `${resolve(dataFolder)}-backups`;
-  return { path, provide: () => provideSibling(path, dataFolder) };
+  return { path, check: () => checkDefault(path, () => provideSibling(path, dataFolder)) };
+}
+
+async function checkDefault(path: string, provide: (path: string) => Promise<void>): Promise<void> {
+  try {
+    await provide(path);
+    await assertUsable(path);
+  } catch (error) {
+    // No `cause`, which `describeFailure` would repeat.
+    throw new Error(`${describeFailure(error)}. To use another folder, set --backups (BOX_BACKUPS)`);
+  }
 }
 
 async function assertMounted(volume: string): Promise<void> {

@@ -23,6 +23,8 @@ const backupSchema = z.object({
   uptime: z.object({ bootId: z.string(), ms: z.int() }).optional(),
   /** Set while the file is not in the folder. Only `vanished` is a problem: all backups went together. */
   missing: z.enum(['vanished', 'ignored']).optional(),
+  /** Set, together with `missing`, while a file of this name is in the folder but is not the one that was written. */
+  changed: z.enum(['reported', 'dismissed']).optional(),
 });
 export type WrittenBackup = Readonly<z.infer<typeof backupSchema>>;
 

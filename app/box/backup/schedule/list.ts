@@ -11,7 +11,7 @@ const LISTED_MAX = 100;
 export function listBackups(history: BackupHistory, fileNames: ReadonlySet<string>): BackupList {
   const own = history.backups.toReversed().flatMap((backup): ListedBackup[] => {
     const { name, madeAt, bytes, pendingMigrations } = backup;
-    const state = stateOf(backup, fileNames);
+    const state = stateOf(backup);
     const written = { madeAt, bytes, isBeforeMigration: pendingMigrations !== undefined };
     return state === undefined ? [] : [{ name, state, written }];
   });
@@ -26,8 +26,8 @@ export function listBackups(history: BackupHistory, fileNames: ReadonlySet<strin
 }
 
 /** @returns undefined for a backup that the operator has removed or renamed */
-function stateOf(backup: WrittenBackup, fileNames: ReadonlySet<string>): ListedBackup['state'] | undefined {
+function stateOf(backup: WrittenBackup): ListedBackup['state'] | undefined {
   if (backup.missing === undefined) return isIncomplete(backup) ? 'incomplete' : 'verified';
-  if (fileNames.has(backup.name)) return 'changed';
+  if (backup.changed !== undefined) return 'changed';
   return backup.missing === 'vanished' ? 'vanished' : undefined;
 }

@@ -3,14 +3,10 @@
 import type { RequestListener } from 'node:http';
 import { cachedCall } from '../../../platform/concurrency/bounded-calls.ts';
 import type { BackupScheduler } from './scheduler.ts';
-import type { BackupStatus } from './status.ts';
+import { hasProblem } from './status.ts';
 
 /** The cache keeps strangers from loading the backup folder's disk. */
 const CACHE_OPTIONS = { intervalMs: 2000, timeoutMs: 10_000, now: () => performance.now() };
-
-export function hasProblem({ failure, isOverdue, notices }: BackupStatus): boolean {
-  return failure !== undefined || isOverdue || notices.length > 0;
-}
 
 export function createBackupMonitor(backups: BackupScheduler): RequestListener {
   const readStatus = cachedCall(CACHE_OPTIONS, () => backups.refreshStatus());

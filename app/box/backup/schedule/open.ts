@@ -49,7 +49,7 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
   };
   const folder = await openBackupFolder({
     folder: path,
-    provideDefault: isDefault ? defaultFolder.provide : undefined,
+    checkDefault: isDefault ? defaultFolder.check : undefined,
     dataFolder,
     retention: { days: config.BOX_BACKUP_DAYS ?? DEFAULT_DAYS, weeks: config.BOX_BACKUP_WEEKS ?? DEFAULT_WEEKS },
     writeArchive: async (request) => {
@@ -61,7 +61,6 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
   });
   const scheduler = createScheduler({
     folder,
-    isDefault,
     omissions: listOmissions(config),
     log,
     formatCommand: (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters),

@@ -5,7 +5,7 @@ import { type ClockReading, steadyTimeOf } from '../../../platform/time/steady-c
 import { isIncomplete } from './names.ts';
 
 /** How many backups are kept that were not the first of their day. */
-const EXTRAS_MAX = 3;
+export const EXTRAS_MAX = 3;
 /** How many schema states keep a backup. An upgrade that fails halfway passes through two. */
 const MIGRATIONS_MAX = 3;
 /** Day 0, 1970-01-01, was three days after a Monday. */

@@ -5,11 +5,12 @@ import type { Log } from '../../../platform/log/log.ts';
 import type { Uptime } from '../../../platform/time/steady-clock.ts';
 import { DataFolderRefused } from '../../data-folder/data-folder.ts';
 import type { Stoppable } from '../../processes/shutdown.ts';
-import { type BackupFolder, describeFailure } from './backup-folder.ts';
+import type { BackupFolder } from './backup-folder.ts';
 import { createFolderRefresher } from './folder-refresher.ts';
-import { type FormatCommand, listNotices, presentBackups } from './notices.ts';
+import { describeFailure } from './inspect-folder.ts';
+import { damagedNewest, type FormatCommand, listNotices, presentBackups } from './notices.ts';
 import { isBackupOverdue, NIGHTLY_HOUR, nextAttemptAt } from './schedule.ts';
-import type { BackupList, BackupStatus } from './status.ts';
+import type { BackupFailure, BackupList, BackupStatus } from './status.ts';
 import { readTimeZone } from './time-zone.ts';
 
 /** How often the scheduler checks the clock. One long timer would miss a suspended host or a corrected clock. */
@@ -47,8 +48,6 @@ export interface StartingScheduler extends BackupScheduler {
 
 interface SchedulerOptions {
   readonly folder: BackupFolder;
-  /** Whether the operator has named no folder. A failed backup then does not stop a migration. @default false */
-  readonly isDefault?: boolean;
   /** Warnings about data that the backups do not include, such as accounts in MySQL. */
   readonly omissions: readonly string[];
   readonly log: Log;
@@ -68,7 +67,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
   let pollTimer: NodeJS.Timeout | undefined;
   let runningBackup: Promise<void> | undefined;
   /** Set if the latest backup failed. */
-  let backupFailure: BackupStatus['failure'];
+  let backupFailure: BackupFailure | undefined;
   /** Set if the latest successful attempt wrote no backup, because the server had no users. */
   let skippedAt: number | undefined;
   // These two prevent repeated warnings in the log.
@@ -81,7 +80,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
     loggedNotices = messages;
   };
 
-  const refresher = createFolderRefresher(folder, now, logNewNotices);
+  const refresher = createFolderRefresher({ folder, log, now, onRefreshed: logNewNotices });
 
   /** Makes one backup, and records and logs the outcome instead of throwing. */
   const attemptBackup = async (pendingMigrations?: string) => {
@@ -94,7 +93,8 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       const signal = AbortSignal.any([stopping.signal, timeout.signal]);
       // `folder.add` must not overlap with a refresh of the folder.
       await refresher.waitUntilIdle();
-      const backup = await folder.add({ madeAt: now(), uptime: uptime(), pendingMigrations }, signal);
+      const request = { madeAt: now(), uptime: uptime(), pendingMigrations };
+      const backup = await folder.add(request, signal).finally(refresher.forgetFailure);
       backupFailure = undefined;
       skippedAt = backup === undefined ? now() : undefined;
       if (backup === undefined) return log.info('wrote no backup, because the server has no users');
@@ -102,7 +102,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       for (const omission of omissions) log.warn(omission);
     } catch (error) {
       if (stopping.signal.aborted) return;
-      backupFailure = { at: now(), reason: describeFailure(error) };
+      backupFailure = { kind: 'backup', at: now(), reason: describeFailure(error) };
       log.error({ reason: backupFailure.reason }, 'a backup failed');
     } finally {
       clearTimeout(timeoutTimer);
@@ -124,6 +124,8 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
     const last = backups.at(-1);
     // A skipped backup counts as a success, so that it is neither retried nor reported as overdue.
     const succeededAt = skippedAt ?? last?.madeAt;
+    // A damaged backup is replaced like a failed one, so that a disk that damages every file gets only one an hour.
+    const failedAt = backupFailure?.at ?? (skippedAt ? undefined : damagedNewest(folder.history())?.madeAt);
     return {
       folder: folder.path,
       isRunning: runningBackup !== undefined,
@@ -131,9 +133,10 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       failure: refresher.failure() ?? backupFailure,
       skippedAt,
       isOverdue: isBackupOverdue(time, succeededAt ?? startedAt),
-      nextAt: nextAttemptAt(time, { succeededAt, failedAt: backupFailure?.at }),
+      nextAt: nextAttemptAt(time, { succeededAt, failedAt }),
       timeZone: timeZone.nameAt(time),
       count: backups.length,
+      retention: folder.outlook({ madeAt: time, uptime: uptime() }),
       omissions,
       notices: listNotices(folder.history(), formatCommand),
     };
@@ -171,7 +174,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       await startOrJoinBackup(pendingMigrations);
       if (stopping.signal.aborted) return new Promise(() => undefined);
       if (backupFailure === undefined) return;
-      if (options.isDefault) return log.warn('migrating without a backup, because the backup failed');
+      if (folder.isDefault) return log.warn('migrating without a backup, because the backup failed');
       throw new DataFolderRefused(
         `the schema was not migrated, because the backup before it failed: ${backupFailure.reason}. To migrate without a backup, start once with --no-backups instead of --backups`,
       );

@@ -2,7 +2,7 @@
 
 /** A problem that outlasts a restart. */
 export interface BackupNotice {
-  readonly kind: 'foreign' | 'vanished' | 'incomplete';
+  readonly kind: 'foreign' | 'vanished' | 'damaged' | 'incomplete';
   /** Commands in it are enclosed in backticks. */
   readonly message: string;
   readonly canDismiss: boolean;
@@ -26,13 +26,29 @@ export interface BackupList {
   readonly omitted: number;
 }
 
+/** When backups are deleted. */
+export interface RetentionOutlook {
+  /** For how many days the first backup of each day is kept. */
+  readonly days: number;
+  /** How many other backups of those days are kept. */
+  readonly extrasMax: number;
+  /** The names of the backups that would be deleted if another were made now. */
+  readonly deletedByNext: readonly string[];
+}
+
+export interface BackupFailure {
+  /** `backup`: the latest attempt failed. `folder`: the folder is unusable, so the next attempt would fail. */
+  readonly kind: 'backup' | 'folder';
+  readonly at: number;
+  readonly reason: string;
+}
+
 export interface BackupStatus {
   readonly folder: string;
   readonly isRunning: boolean;
   /** The newest verified backup. */
   readonly last?: { readonly name: string; readonly madeAt: number; readonly bytes: number } | undefined;
-  /** Set if the latest attempt failed, or if the folder cannot be checked. */
-  readonly failure?: { readonly at: number; readonly reason: string } | undefined;
+  readonly failure?: BackupFailure | undefined;
   /** Set if the latest successful attempt wrote nothing, because the server had no users. */
   readonly skippedAt?: number | undefined;
   readonly isOverdue: boolean;
@@ -41,7 +57,13 @@ export interface BackupStatus {
   readonly timeZone: string;
   /** The number of backups that are kept now. */
   readonly count: number;
+  readonly retention: RetentionOutlook;
   /** Sentences that say what the backups lack, such as accounts in MySQL. */
   readonly omissions: readonly string[];
   readonly notices: readonly BackupNotice[];
+}
+
+/** The admin page, `/__backups__` and the metrics all decide by this. */
+export function hasProblem({ failure, isOverdue, notices }: BackupStatus): boolean {
+  return failure !== undefined || isOverdue || notices.length > 0;
 }

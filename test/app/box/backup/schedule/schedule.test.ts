@@ -8,10 +8,10 @@ import { pino } from 'pino';
 import type { BackupFolder } from '../../../../../app/box/backup/schedule/backup-folder.ts';
 import { writeVerifiedArchive } from '../../../../../app/box/backup/schedule/backup-process.ts';
 import type { WrittenBackup } from '../../../../../app/box/backup/schedule/history.ts';
-import { hasProblem } from '../../../../../app/box/backup/schedule/monitor.ts';
 import { pendingSqliteMigrations } from '../../../../../app/box/backup/schedule/pending-migrations.ts';
 import { isBackupOverdue, nextAttemptAt } from '../../../../../app/box/backup/schedule/schedule.ts';
 import { createScheduler } from '../../../../../app/box/backup/schedule/scheduler.ts';
+import { hasProblem } from '../../../../../app/box/backup/schedule/status.ts';
 import { loadBoxConfig } from '../../../../../app/box/options/options.ts';
 import { HOUR_MS } from '../../../../../app/platform/durations.ts';
 import { MIGRATIONS, openRecords } from '../../../../../app/services/syncstorage/sqlite/database.ts';
@@ -29,6 +29,8 @@ function schedulerWith(backups: readonly WrittenBackup[]) {
   const add = jest.fn<BackupFolder['add']>(async () => backupAt(NOW));
   const folder: BackupFolder = {
     path: '/backups',
+    isDefault: false,
+    outlook: () => ({ days: 7, extrasMax: 3, deletedByNext: [] }),
     history: () => ({ serverId: 'aaaaaaaa', backups }),
     list: () => ({ backups: [], omitted: 0 }),
     refresh: async () => undefined,

@@ -141,6 +141,7 @@ test('after a restart, a backup is due only if a night has passed or none is lef
     nextAt: at('2027-03-02T03:00'),
     timeZone: expect.stringMatching(/UTC[+-]\d\d:\d\d/),
     count: 1,
+    retention: { days: 1, extrasMax: 3, deletedByNext: [name] },
     omissions: [],
     notices: [],
   });
@@ -381,6 +382,72 @@ describe('vanished backups', () => {
     expect(await noticesOf(scheduler)).toEqual([]);
     expect(await noticesOf(await start({ folder: join(root, 'new') }))).toEqual([]);
   });
+});
+
+describe('a damaged backup', () => {
+  test('is reported through a restart and its replacement, until it is moved away', async () => {
+    const retention = { days: 7, weeks: 0 };
+    const scheduler = await start({ retention });
+    const intact = await backUp(scheduler, '2027-03-01T12:00');
+    const damaged = await backUp(scheduler, '2027-03-01T13:00');
+    writeFileSync(join(folder, damaged), 'cut short');
+    const message = `The newest backup, ${damaged}, is damaged: its size has changed since it was written. Check the disk of ${folder}, and move each damaged file out of that folder, because it can stop a restore. To leave it there, run \`backup --dismiss\`.`;
+    const expected = { last: { name: intact }, nextAt: at('2027-03-01T14:00'), notices: [{ message }] };
+    expect(await scheduler.refreshStatus()).toMatchObject(expected);
+    expect(logged.at(-1)).toBe(message);
+
+    const restarted = await start({ retention });
+    expect(restarted.status()).toMatchObject(expected);
+    await backUp(restarted, '2027-03-01T14:00');
+    expect(restarted.status()).toMatchObject({
+      nextAt: at('2027-03-02T03:00'),
+      notices: [{ message: expect.stringContaining(`The backup ${damaged} is damaged`) }],
+    });
+    renameSync(join(folder, damaged), join(root, damaged));
+    expect(await noticesOf(restarted)).toEqual([]);
+  });
+
+  test('has not vanished if it is the only one, and its dismissal does not cover the next', async () => {
+    const scheduler = await start();
+    for (const localTime of ['2027-03-01T12:00', '2027-03-02T12:00']) {
+      writeFileSync(join(folder, await backUp(scheduler, localTime)), '');
+      expect(await noticesOf(scheduler)).toEqual(['damaged']);
+      const { stdout } = await command('backup', '--dismiss', '--data', box.folder);
+      expect(stdout).toBe('Dismissed the notice about damaged backups.\n');
+      expect(await noticesOf(await start())).toEqual([]);
+    }
+  });
+});
+
+test("a file in the folder's place is reported and logged once, also by a start, and no backup has vanished", async () => {
+  const scheduler = await start();
+  await backUp(scheduler, '2027-03-01T12:00');
+  renameSync(folder, `${folder}.away`);
+  writeFileSync(folder, '');
+  const reason = `${folder} cannot be used: a file is in the place of a folder (ENOTDIR); check the path`;
+  const expected = { failure: { kind: 'folder', reason }, notices: [] };
+  expect(await scheduler.refreshStatus()).toMatchObject(expected);
+
+  logged = [];
+  const restarted = await start();
+  expect(restarted.status()).toMatchObject(expected);
+  expect(await restarted.refreshStatus()).toMatchObject(expected);
+  rmSync(folder);
+  renameSync(`${folder}.away`, folder);
+  expect(await restarted.refreshStatus()).toMatchObject({ failure: undefined, count: 1 });
+  expect(logged).toEqual([`${folder} is unusable`, `${folder} is usable again`]);
+});
+
+test('names the manual backup that the next one deletes', async () => {
+  const scheduler = await start();
+  const names = [];
+  for (const hour of ['03', '10', '11', '12']) {
+    expect(scheduler.status().retention.deletedByNext).toEqual([]);
+    names.push(await backUp(scheduler, `2027-03-01T${hour}:00`));
+  }
+  expect(scheduler.status().retention.deletedByNext).toEqual([names[1]]);
+  names.push(await backUp(scheduler, '2027-03-01T13:00'));
+  expect(files()).toEqual(names.toSpliced(1, 1));
 });
 
 describe('a server without users', () => {
