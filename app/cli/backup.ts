@@ -62,6 +62,10 @@ export function restoreCommand(): Command {
       '--mysql <file>',
       'connection file of the MySQL database with the accounts (default: that of the last start)',
     )
+    .option(
+      '--user <address>',
+      'restore only this user, even after a deletion or a password reset; also accepts the uid of an account',
+    )
     .option('--keep-accounts', "fail instead of returning the folder's accounts to their state in the backup")
     .option(
       '--keep-passwords',
@@ -73,17 +77,22 @@ export function restoreCommand(): Command {
     )
     .option('--dry-run', 'print what would come from the backup, what would stay and what would be lost, and stop')
     .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
-    .option('--yes', "ask nothing; without a terminal, needed to replace another server's users")
+    .option(
+      '--yes',
+      "ask nothing; without a terminal, needed to replace another server's users, or what --user has now",
+    )
     .addOption(jsonOption())
     .addHelpText('after', PLAN_HELP)
     .action(async (file: string, options, command: Command) => {
       const { isDatabaseCopy, restoreCopy } = await import('../box/backup/restore/restore-copy.ts');
       if (isDatabaseCopy(file)) {
-        if ((options.mysql ?? options.keepAccounts) !== undefined)
-          command.error('error: --mysql and --keep-accounts apply only to a backup');
+        if ((options.mysql ?? options.keepAccounts ?? options.user) !== undefined)
+          command.error('error: --mysql, --keep-accounts and --user apply only to a backup');
         await restoreCopy(file, options, console);
       } else if (options.setAside === true)
         command.error(`error: option '--set-aside' takes a rescued copy (DATABASE.rescued-TIME), got '${file}'`);
+      else if (options.user !== undefined)
+        await (await import('../box/backup/restore-user/restore-user.ts')).restoreUser(file, options, console);
       else await (await import('../box/backup/restore/restore.ts')).restore(file, options, console);
     });
 }

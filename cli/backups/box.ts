@@ -31,6 +31,8 @@ return result;`;
 export interface BoxRestoreOptions {
   /** The time of a backup, or a unique prefix of it. @default - the backups are only listed */
   readonly backup?: string;
+  /** An email address or an account's uid. @default - all users */
+  readonly user?: string;
   /** Whether to read the bucket in the second account. */
   readonly fromCopy: boolean;
   /** Whether accounts that are not intact may be replaced by those in the backup. The flag is `--though-unrecorded`. */
@@ -76,8 +78,8 @@ async function loadBackups(environment: Environment, { fromCopy }: BoxRestoreOpt
 }
 
 async function listBackups(environment: Environment, options: BoxRestoreOptions, output: Output): Promise<void> {
-  if (options.yes || options.dryRun || options.allowAccountRollback)
-    throw new Error('--yes, --dry-run and --though-unrecorded need --backup; omit them to list backups');
+  if (options.yes || options.dryRun || options.allowAccountRollback || options.user !== undefined)
+    throw new Error('--user, --yes, --dry-run and --though-unrecorded need --backup; omit them to list backups');
   const backups = await loadBackups(environment, options);
   if (options.json) {
     output.log(JSON.stringify({ environment: environment.name, backups }));
@@ -92,10 +94,24 @@ async function listBackups(environment: Environment, options: BoxRestoreOptions,
 function printConsequences(
   environment: Environment,
   backup: BoxBackup,
-  { allowAccountRollback, keepPasswords }: BoxRestoreOptions,
+  { allowAccountRollback, keepPasswords, user }: BoxRestoreOptions,
   output: Output,
 ): void {
   output.error(`${environment.name} will be restored from its backup of ${backup.name}, and returns 503 meanwhile.`);
+  if (user === undefined) printAccountConsequences(backup, allowAccountRollback, output);
+  else
+    output.error(
+      `Only the Sync data of ${user} is replaced. After a password reset or a deletion, their account goes back too, with its earlier password.`,
+    );
+  output.error(
+    keepPasswords === false
+      ? 'Saved passwords that are newer than the backup are discarded, so changed ones can revert on every device.'
+      : 'Saved passwords that are newer than the backup are kept if possible, so deleted ones stay deleted.',
+  );
+  output.error('The plan for each user is printed only after the restore, and --dry-run does not contact the box.');
+}
+
+function printAccountConsequences(backup: BoxBackup, allowAccountRollback: boolean, output: Output): void {
   output.error('If its accounts are intact, they are kept, and only Sync data and missing secrets are restored.');
   if (allowAccountRollback) {
     const rollback = describeAccountRollback(backup);
@@ -103,12 +119,6 @@ function printConsequences(
   } else {
     output.error('Otherwise the restore stops, and changes nothing.');
   }
-  output.error(
-    keepPasswords === false
-      ? 'Saved passwords that are newer than the backup are discarded, so changed ones can revert on every device.'
-      : 'Saved passwords that are newer than the backup are kept if possible, so deleted ones stay deleted.',
-  );
-  output.error('The plan for each user is printed only after the restore, and --dry-run does not contact the box.');
 }
 
 function printDryRunResult(backup: BoxBackup, { json }: BoxRestoreOptions, output: Output): void {
@@ -119,12 +129,13 @@ function printDryRunResult(backup: BoxBackup, { json }: BoxRestoreOptions, outpu
 async function runRestore(
   environment: Environment,
   backup: BoxBackup,
-  { allowAccountRollback, keepPasswords, json }: BoxRestoreOptions,
+  { allowAccountRollback, keepPasswords, user, json }: BoxRestoreOptions,
   output: Output,
 ): Promise<void> {
   const args = [backup.url];
   // The operator has confirmed that the accounts are replaced. A rebuilt box counts as another server.
-  args.push(allowAccountRollback ? '--yes' : '--keep-accounts');
+  args.push(allowAccountRollback || user !== undefined ? '--yes' : '--keep-accounts');
+  if (user !== undefined) args.push(`--user=${user}`);
   if (keepPasswords !== undefined) args.push(keepPasswords ? '--keep-passwords' : '--no-keep-passwords');
   if (json) args.push('--json');
 

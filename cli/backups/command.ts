@@ -75,6 +75,7 @@ function restoreCommand(): Command {
     .description('Restores a box on AWS from one of its daily backups. Without --backup, lists them.')
     .argument('<environment>', 'an environment with one instance and keepsData')
     .option('--backup <time>', 'the time of a backup, or its unique beginning, for example 2026-12-24')
+    .option('--user <address>', 'restore only this user, with their account if the data needs that')
     .option('--from-copy', 'use the bucket in the second account', false)
     .option(
       '--though-unrecorded',

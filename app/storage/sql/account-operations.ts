@@ -230,7 +230,7 @@ export async function softDeleteAccount(
  * Marks an account's tokens as revoked, and deletes its devices. The password change or deletion has already
  * invalidated the tokens; setting `deadAt` lets them be pruned.
  */
-async function revokeTokens(
+export async function revokeTokens(
   transaction: Transaction<Tables>,
   { uid, deadAt }: { uid: string; deadAt: number },
 ): Promise<void> {

@@ -16,6 +16,8 @@ import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
 import { type SeedTarget, seed } from '../../../app/loadtest/store/seed.ts';
 import { createKeyring, readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+import { saveCurrentAddress } from '../../../app/services/syncstorage/sqlite/addresses.ts';
+import { openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
 import { connectAsOperator, connectMysql } from '../../../app/storage/mysql/connect.ts';
 import { assertMysqlSchema, migrateMysql, pendingMysqlMigrations } from '../../../app/storage/mysql/migrate.ts';
 import { STATEMENTS } from '../../../app/storage/mysql/migrations/0001-schema.ts';
@@ -282,6 +284,28 @@ test('a restore skips the data of deleted users, and of uids that have another o
   await emptyDatabase(server());
   await expect(command('restore', file, '--data', fresh)).rejects.toThrow('is empty: restore that database');
   expect(usersWithRecords(fresh)).toEqual([1]);
+});
+
+test('--user restores deleted data, but takes no account back', async () => {
+  await start();
+  await addUser(1);
+  await run(`insert into nodes (id, service, node, available, current_load, capacity, downed, backoff)
+    values (77, 1, 'https://storage.example', 1, 1, 9, 0, 0)`);
+  await run('update users set nodeid = 77');
+  {
+    using records = openRecords(join(box.folder, 'records.sqlite'));
+    saveCurrentAddress(records, 'https://storage.example');
+  }
+  const meta = { uid: 1, collection: 'meta' };
+  box.withRecords((records) => records.write(meta, [record('global', '{"syncID":"a"}')]));
+  const file = join(root, 'backup.tar.gz');
+  await command('backup', file, '--data', box.folder);
+  box.deleteSyncedData(1);
+  const restore = () => command('restore', file, '--data', box.folder, '--user', accountOf(1).email, '--yes');
+  await restore();
+  expect(box.withRecords((records) => records.record(meta, 'global')?.payload)).toContain('syncID');
+  await run('update accounts set keysChangedAt = 4000000000000');
+  await expect(restore()).rejects.toThrow('no restore changes MySQL');
 });
 
 test('a restore keeps newer saved passwords with --keep-passwords', async () => {

@@ -206,6 +206,19 @@ test('a restore keeps intact accounts, so a later revocation stands', async () =
   await stop();
 }, 120_000);
 
+test('--user reaches the box, and brings a deleted account back', async () => {
+  const before = await start();
+  const dan = { email: 'dan@example.org', password: 'a password' };
+  await before.createAccount({ ...dan, preVerified: true });
+  expect(await runJob('back-up')).toBe(0);
+  await before.destroyAccount(dan);
+  await stop();
+  const { stdout } = await restore({ backup: await newestBackup(environment.account), user: dan.email });
+  expect(stdout).toContain('dan@example.org has the account of');
+  await (await start()).login(dan);
+  await stop();
+}, 120_000);
+
 test('--keep-passwords reaches the box, and the operator is told what happens to newer passwords', async () => {
   const backup = await newestBackup(environment.account);
   expect((await restore({ backup, dryRun: true })).stderr).toMatch(

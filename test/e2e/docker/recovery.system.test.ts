@@ -178,7 +178,7 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     const file = await inClone("docker compose exec picl-idp sh -c 'cd /backups && ls *.tar.gz | tail -n 1'");
     await piclIdp(host, 'accounts', 'delete', ANA.email, '--yes');
 
-    await inClone(codeBlocks('backups.md', 'Recover deleted data')[0].replaceAll('FILE', file));
+    await inClone(codeBlocks('backups.md', 'Restore one user')[0].replace('FILE', file).replace('ADDRESS', ANA.email));
     expect(await passwordsOfNewProfile()).toEqual([LOGIN.password]);
   });
 

@@ -46,8 +46,8 @@ test('with systemd, the guide recovers a deleted account, and the restic recipe 
   const settings = await host.run(`cat ${UNIT} ${CADDYFILE}`);
 
   await host.run(`${AS_SERVICE_USER} picl-idp accounts delete ana@example.org --yes`);
-  const recover = codeBlocks('backups.md', 'Recover deleted data')[1] ?? '';
-  await host.run(recover.replaceAll('FILE', 'picl-idp-manual.tar.gz'));
+  const recover = codeBlocks('backups.md', 'Restore one user')[1] ?? '';
+  await host.run(recover.replace('FILE', 'picl-idp-manual.tar.gz').replace('ADDRESS', 'ana@example.org'));
   await becomesHealthy();
   expect(await host.run(`${AS_SERVICE_USER} picl-idp accounts list`)).toMatch(/^ana@example\.org /m);
 

@@ -9,6 +9,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { openDataFolder } from '../../../app/box/data-folder/data-folder.ts';
 import { encryptSecrets, generateCode } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+import { saveCurrentAddress } from '../../../app/services/syncstorage/sqlite/addresses.ts';
 import { prepareDataDeletionNote } from '../../../app/services/syncstorage/sqlite/data-deletions.ts';
 import { openRecords } from '../../../app/services/syncstorage/sqlite/database.ts';
 import { createStorageReader, type StorageReader } from '../../../app/services/syncstorage/sqlite/reader.ts';
@@ -32,6 +33,8 @@ export interface StoppedBox {
   addAccount(account: SealedAccountRecord): Promise<SealedAccountRecord>;
   /** Assigns a storage uid to an account. */
   addSyncUser(uid: number, account: string): void;
+  /** Registers the built-in storage node, as a start does. `addSyncUser` assigns users to it. */
+  addNode(): void;
   /** Runs a raw query on the accounts database. */
   rows(query: string): readonly Readonly<Record<string, unknown>>[];
 }
@@ -116,6 +119,13 @@ export function stoppedBoxAt(folder: string): StoppedBox {
           )
           .run(uid, `${account}@accounts.example`);
       }),
+    addNode: () => {
+      const node = 'https://storage.example';
+      box.rows(`INSERT INTO nodes (id, service, node, available, current_load, capacity, downed, backoff)
+        VALUES (1, 1, '${node}', 10, 0, 100, 0, 0)`);
+      using database = openRecords(join(folder, 'records.sqlite'));
+      saveCurrentAddress(database, node);
+    },
     rows: (query) => withDatabase((database) => database.prepare(query).all()),
   };
   return box;

@@ -109,7 +109,7 @@ async function openMovedAccounts({ folder, file }: RestoreOptions, isRelated: bo
   return { url: path, connection: openSqlite({ file: path, readOnly: true }) };
 }
 
-async function withMysql<Value>(
+export async function withMysql<Value>(
   folder: string,
   file: string | undefined,
   step: (mysql: BoxMysql) => Promise<Value>,

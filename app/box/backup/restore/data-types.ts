@@ -37,7 +37,7 @@ const metaGlobalsOf = (schema: string) =>
   `${schema}.collections JOIN ${schema}.records AS meta ON collection = number AND name = 'meta' AND id = 'global'`;
 
 /** @returns by uid, when a device last wrote `meta/global` */
-export function readChoiceTimes(database: DatabaseSync, schema: 'main' | 'present'): ReadonlyMap<number, number> {
+export function readChoiceTimes(database: DatabaseSync, schema: string): ReadonlyMap<number, number> {
   const hasTable = database.prepare(`SELECT 1 FROM ${schema}.sqlite_schema WHERE name = 'restoredChoices'`).get();
   const noted = `(SELECT chosenAt FROM ${schema}.restoredChoices AS noted
     WHERE noted.uid = collections.uid AND renewedAt = meta.modified)`;
@@ -46,13 +46,11 @@ export function readChoiceTimes(database: DatabaseSync, schema: 'main' | 'presen
   return new Map(rows.map(({ uid, time }) => [Number(uid), Number(time)]));
 }
 
-/** Call it once the timestamps are final. */
-export function noteChoiceTimes(database: DatabaseSync, users: readonly UserPlan[]): void {
+/** Call it once the user's timestamps are final. */
+export function noteChoiceTime(database: DatabaseSync, uid: number, chosenAt: number): void {
   database.exec(CHOICES_TABLE);
-  const note = database.prepare(
-    `INSERT OR REPLACE INTO main.restoredChoices SELECT uid, meta.modified, ? FROM ${metaGlobalsOf('main')} WHERE uid = ?`,
-  );
-  for (const { uid, types } of users) note.run(types.chosenAt, uid);
+  const note = `INSERT OR REPLACE INTO main.restoredChoices SELECT uid, meta.modified, ? FROM ${metaGlobalsOf('main')} WHERE uid = ?`;
+  database.prepare(note).run(chosenAt, uid);
 }
 
 /** Repeats in the backup what Firefox did when the user turned data types off or on. */

@@ -165,7 +165,7 @@ async function stageRecords(
 }
 
 /** Takes the server id and the number of users from the staged files, because older manifests lack them. */
-async function readDescription({ file, staging, manifest }: UnpackedBackup): Promise<BackupDescription> {
+export async function readDescription({ file, staging, manifest }: UnpackedBackup): Promise<BackupDescription> {
   return {
     file,
     serverId: await readServerId(staging),
@@ -179,7 +179,7 @@ async function readDescription({ file, staging, manifest }: UnpackedBackup): Pro
  * Prints what is about to be restored. With `--json`, stdout is reserved for the result, so this goes to
  * stderr. A script that has named the archive itself gets nothing, because it may expect stderr to be empty.
  */
-function announce(text: string, { json, choosesArchive, output }: RestoreContext): void {
+export function announce(text: string, { json, choosesArchive, output }: RestoreContext): void {
   if (!json) output.log(text);
   else if (choosesArchive || process.stdin.isTTY) output.error(text);
 }

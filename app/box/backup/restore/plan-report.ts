@@ -32,7 +32,7 @@ const VERDICT_TEXTS: Readonly<Record<Verdict, (wording: Wording) => string>> = {
   unassigned: () => 'Sync data is LOST, because no account uses it after the restore',
   empty: () => 'No Sync data',
 };
-/** The verdicts of people whose data in the backup a restore into a new folder would bring back. */
+/** The verdicts of people whose data in the backup only `restore --user` brings back. */
 export const NOT_RESTORED = [
   'earlierPassword',
   'deletedAccount',
@@ -83,7 +83,7 @@ const DETAILS = {
   },
 } as const satisfies Record<string, Detail>;
 
-function describeTurnedOff(types: readonly string[]): string {
+export function describeTurnedOff(types: readonly string[]): string {
   return `data types that the user has turned off stay off and are NOT restored (${types.slice(0, NAMES_MAX).join(', ')})`;
 }
 
@@ -100,21 +100,11 @@ const PRESENT_TEXTS: Readonly<Record<PresentRecords['state'], string | undefined
 
 export type AccountsStore = 'sqlite' | 'mysql' | 'external';
 
-const OLD_KEY_NEEDED = 'Locked data then needs the earlier password, or the recovery key of that time.';
-/** How to get data that is not restored, and what a password reset means for that. */
-const RECOVERY_TEXTS: Readonly<Record<AccountsStore, { readonly how: string; readonly afterReset: string }>> = {
-  sqlite: {
-    how: 'restore this backup into a new data folder, which returns every account to its time',
-    afterReset: OLD_KEY_NEEDED,
-  },
-  mysql: {
-    how: 'return the MySQL database to the time of this backup, and restore the backup into a new data folder with --mysql',
-    afterReset: OLD_KEY_NEEDED,
-  },
-  external: {
-    how: 'restore this backup into a new data folder',
-    afterReset: 'Locked data stays locked, because no restore undoes a password reset at the accounts service.',
-  },
+/** What `restore --user` does about a password reset or a deleted account. */
+const ACCOUNT_RECOVERY_TEXTS: Readonly<Record<AccountsStore, string>> = {
+  sqlite: 'That takes the account back too, so the user needs the password or the recovery key of that time.',
+  mysql: "First return that account in the MySQL database to the backup's time, because no restore changes it.",
+  external: 'Locked data stays locked, because no restore undoes a password reset at the accounts service.',
 };
 
 export interface Plan {
@@ -190,9 +180,8 @@ function recoveryAdvice({ people }: Plan, store: AccountsStore): readonly string
   const has = (wanted: Verdict) => people.some(({ verdict }) => verdict === wanted);
   if (!NOT_RESTORED.some(has)) return [];
   return [
-    `To get data that is NOT restored, ${RECOVERY_TEXTS[store].how}.`,
-    ...(has('earlierPassword') ? [RECOVERY_TEXTS[store].afterReset] : []),
-    'For the commands, see "Recover deleted data" in docs/self-hosting/backups.md.',
+    `To get a user's data that is NOT restored, restore this backup with --user ${store === 'external' ? 'UID' : 'ADDRESS'}.`,
+    ...(has('earlierPassword') || has('deletedAccount') ? [ACCOUNT_RECOVERY_TEXTS[store]] : []),
   ];
 }
 

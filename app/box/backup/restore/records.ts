@@ -14,7 +14,7 @@ import { tryParseJson } from '../../../platform/text/json-depth.ts';
 import { inTransaction, openRecords } from '../../../services/syncstorage/sqlite/database.ts';
 import { ERASE_ALL_HISTORIES } from '../../../services/syncstorage/sqlite/password-history/schema.ts';
 import { type Progress, runTask, type Task } from '../tasks/run-task.ts';
-import { noteChoiceTimes, repeatChoice } from './data-types.ts';
+import { noteChoiceTime, repeatChoice } from './data-types.ts';
 import { carryHistories } from './password-history.ts';
 import type { PresentRecords } from './present-records.ts';
 import { IS_NEWER_PASSWORD, readUserFacts } from './user-facts.ts';
@@ -94,7 +94,7 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
     for (const user of withLaterChoice) repeatChoice(database, user);
     advanceTimestamps(database, now);
     renewMetaRecords(database);
-    noteChoiceTimes(database, users);
+    for (const { uid, types } of users) noteChoiceTime(database, uid, types.chosenAt);
     const uids = uidsWhere(({ history }) => history === 'kept');
     if (present.uri !== undefined) carryHistories(database, { uids, isFolderNewer, now });
   });
@@ -125,7 +125,7 @@ function copyFromPresent(database: DatabaseSync, { isFolderNewer, isCopy, keepsA
 /** Discards unfinished batch uploads. */
 const DROP_BATCHES = 'DELETE FROM main.batches; DELETE FROM main.batchRecords';
 /** The collections are only marked as deleted, and the storage service removes their records later. */
-const dropStorages = (condition: string) => `
+export const dropStorages = (condition: string) => `
   DELETE FROM main.batchRecords WHERE batch IN (SELECT id FROM main.batches WHERE ${condition});
   INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${condition};
   DELETE FROM main.batches WHERE ${condition}; DELETE FROM main.collections WHERE ${condition};

@@ -30,6 +30,12 @@ import { formatReport, type RestoreResult } from './restore-report.ts';
 
 /** @param path an archive (a file, an S3 URL, or `-` for stdin), or a directory of archives */
 export async function restore(path: string, options: RestoreOptions, output: Output): Promise<void> {
+  const result = await lockAndRestore(path, createRestoreContext(path, options, output), install);
+  if (options.json) output.log(formatJson(result));
+  else for (const line of formatReport(result)) output.log(line);
+}
+
+export function createRestoreContext(path: string, options: RestoreOptions, output: Output): RestoreContext {
   process.umask(0o077);
   const folder = resolve(options.data);
   const context = {
@@ -40,9 +46,7 @@ export async function restore(path: string, options: RestoreOptions, output: Out
     progress: progressLine(options),
   };
   if (!usesMysql(folder)) refuseOtherStore(folder);
-  const result = await lockAndRestore(path, context);
-  if (options.json) output.log(formatJson(result));
-  else for (const line of formatReport(result)) output.log(line);
+  return context;
 }
 
 function isLocalDirectory(path: string): boolean {
@@ -62,7 +66,11 @@ function refuseOtherStore(folder: string): void {
     );
 }
 
-async function lockAndRestore(path: string, context: RestoreContext): Promise<RestoreResult> {
+export async function lockAndRestore<Result extends Pick<RestoreResult, 'replaced'>>(
+  path: string,
+  context: RestoreContext,
+  installBackup: (unpacked: UnpackedBackup, context: RestoreContext) => Promise<Result>,
+): Promise<Result> {
   const { folder, choosesArchive } = context;
   // A named archive is opened before the lock is taken, so that a mistyped name creates no data folder. An archive from
   // a directory can be chosen only under the lock, because the candidates are unpacked in the data folder.
@@ -72,7 +80,7 @@ async function lockAndRestore(path: string, context: RestoreContext): Promise<Re
     const unpacked =
       source === undefined ? await unpackNewest(resolve(path), context) : await unpackChecked(source, context);
     name = unpacked.file;
-    return install(unpacked, context);
+    return installBackup(unpacked, context);
   };
   try {
     return await withLockedFolder(context, async (replacedEarlier) => {

@@ -13,6 +13,8 @@ const TASKS: Readonly<Record<string, () => Promise<Task<never, unknown>>>> = {
   salvage: async () => (await import('../restore/present-records.ts')).SALVAGE_TASK,
   plan: async () => (await import('../restore/records.ts')).PLAN_TASK,
   apply: async () => (await import('../restore/records.ts')).APPLY_TASK,
+  extract: async () => (await import('../restore-user/storages.ts')).EXTRACT_TASK,
+  insert: async () => (await import('../restore-user/storages.ts')).INSERT_TASK,
 };
 const STANDARD_OUTPUT = 1;
 

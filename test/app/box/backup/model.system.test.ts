@@ -14,7 +14,7 @@ import type { Write } from '../../../support/cli/backup-writer.ts';
 import { command } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, otherFileSystemFolder, testFolder } from '../../../support/cli/stopped-box.ts';
 import { SEED } from '../../../support/seed.ts';
-import { CREATED_AT } from '../../storage/records.ts';
+import { accountOf, CREATED_AT } from '../../storage/records.ts';
 
 const ROUNDS = 5;
 const TEST_MS = 300_000;
@@ -50,6 +50,7 @@ const round = fc.record({
   ),
   loss: fc.constantFrom('none', 'none', 'none', 'keyring', 'accounts', 'records'),
   backup: fc.nat(99),
+  user: fc.nat(99),
 });
 type Round = typeof round extends fc.Arbitrary<infer Value> ? Value : never;
 
@@ -147,6 +148,24 @@ async function backUp({ backupKill }: Round): Promise<void> {
   backups.push({ file, model: JSON.parse(JSON.stringify(model)) });
 }
 
+/** Takes back one user of the newest backup whose account stays. */
+async function restoreUser({ restoreKill, user: pick }: Round): Promise<void> {
+  const { file, model: old } = backups.at(-1) ?? { file: '', model };
+  const users = Object.keys(old.accounts)
+    .map(Number)
+    .filter((one) => one in old.records && one in model.accounts);
+  const user = users[pick % users.length];
+  if (user === undefined) return;
+  const { uid } = accountOf(user);
+  const parameters = ['restore', file, '--data', data, '--user', uid, '--yes'];
+  const { status } = node([...KILLED_COMMAND, ...parameters], restoreKill);
+  if (status !== 0 && restoreKill[1] === 'start') {
+    await expectModel();
+    await command(...parameters);
+  }
+  model.records[user] = { ...old.records[user] };
+}
+
 async function restore({ restoreKill, loss, backup }: Round): Promise<void> {
   const { file, model: old } = backups[backup % backups.length] ?? { file: '', model };
   if (loss === 'keyring') rmSync(join(data, 'secrets/sealing-keyring.json'));
@@ -168,7 +187,7 @@ test.each([
 ])(
   'a folder with %s matches the model after every kill, backup and restore',
   async (_layout, seed, isLinked) => {
-    (await makeStoppedBox(data)).withRecords(() => undefined);
+    (await makeStoppedBox(data)).addNode();
     for (const name of isLinked ? ['accounts.sqlite', 'records.sqlite', 'secrets'] : []) {
       cpSync(join(data, name), join(volume.path, name), { recursive: true });
       rmSync(join(data, name), { recursive: true });
@@ -178,6 +197,8 @@ test.each([
       writeAndDie(one.before, one.serviceSignal);
       await backUp(one);
       writeAndDie(one.after, one.serviceSignal);
+      await expectModel();
+      await restoreUser(one);
       await expectModel();
       await restore(one);
       await expectModel();

@@ -65,11 +65,12 @@ function decrypt(person: number): string | undefined {
 
 function assignStorage({ account, clientState, keysChangedAt, isOwner }: Device): number {
   box.rows(`UPDATE users SET replaced_at = ${now()} WHERE ${isOwner} AND replaced_at IS NULL`);
-  box.rows(`INSERT INTO users (uid, service, email, generation, client_state, keys_changed_at, created_at, nodeid)
-    VALUES (${step}, 1, '${account.uid}@accounts.example', 1, '${clientState}', ${keysChangedAt}, ${now()}, 1)`);
+  const [{ uid } = {}] =
+    box.rows(`INSERT INTO users (service, email, generation, client_state, keys_changed_at, created_at, nodeid)
+    VALUES (1, '${account.uid}@accounts.example', 1, '${clientState}', ${keysChangedAt}, ${now()}, 1) RETURNING uid`);
   using database = new DatabaseSync(join(box.folder, 'records.sqlite'));
-  database.prepare('INSERT INTO owners VALUES (?, ?)').run(step, account.uid);
-  return step;
+  database.prepare('INSERT INTO owners VALUES (?, ?)').run(Number(uid), account.uid);
+  return Number(uid);
 }
 
 function sync(device: Device): void {
@@ -168,6 +169,49 @@ test.each([SEED, SEED + 1, SEED + 2])(
       for (const { verdict } of readPlan(stdout)) verdicts.add(verdict);
     }
     expect([...verdicts].join()).toMatch(/locked by an earlier password/);
+  },
+  120_000,
+);
+
+/** Everything that the folder stores of the other accounts. */
+function readOthers(uid: string) {
+  using database = new DatabaseSync(join(box.folder, 'records.sqlite'));
+  const records = database.prepare(`SELECT * FROM owners LEFT JOIN users USING (uid) LEFT JOIN collections USING (uid)
+    LEFT JOIN records ON collection = number WHERE owner <> ? ORDER BY uid, name, id`);
+  const accounts = box.rows(`SELECT * FROM accounts WHERE uid <> '${uid}'`);
+  return [records.all(uid), accounts, box.rows(`SELECT * FROM users WHERE email NOT LIKE '${uid}%'`)];
+}
+
+test.each([SEED, SEED + 1])(
+  '--user gives each person the data of the backup, and changes nobody else (seed %i)',
+  async (seed) => {
+    const outcomes = new Set<string>();
+    using _clock = jest.spyOn(Date, 'now').mockImplementation(now);
+    for (const { before, after } of await fc.sample(fc.noBias(round), { seed, numRuns: ROUNDS / 2 })) {
+      const root = tempDir(memoryTmpdir());
+      step = 100;
+      box = await makeStoppedBox(join(root, 'data'));
+      box.addNode();
+      for (const action of before) await act(action);
+      const inBackup = PEOPLE.map((person) => ({ person, data: decrypt(person), uid: signIn(person)?.account.uid }));
+      const archive = join(root, 'backup.tar.gz');
+      await command('backup', archive, '--data', box.folder);
+      for (const action of after) await act(action);
+      for (const { person, data, uid = '' } of inBackup.filter((one) => one.data !== undefined)) {
+        step += 1;
+        const restore = () =>
+          command('restore', archive, '--data', box.folder, '--user', addressOf(person), '--yes', '--json');
+        if ((signIn(person)?.account.uid ?? uid) !== uid) {
+          await expect(restore()).rejects.toThrow("change that account's address or delete it");
+          await act({ person, kind: 'delete account', isPurged: false });
+        }
+        const others = readOthers(uid);
+        outcomes.add(JSON.parse((await restore()).stdout).account);
+        expect([decrypt(person), readOthers(uid)]).toEqual([data, others]);
+      }
+    }
+    expect([...outcomes]).toContain('kept');
+    expect(outcomes.size).toBeGreaterThan(1);
   },
   120_000,
 );
