@@ -14,7 +14,6 @@ import { migrateMysql } from '../../storage/mysql/migrate.ts';
 import { MysqlUnsupported } from '../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../storage/sql/migrate.ts';
 import type { Database } from '../../storage/sql/schema.ts';
-import { pendingSqliteMigrations } from '../backup/schedule/pending-migrations.ts';
 import {
   evidenceOfUse,
   type FolderContents,
@@ -24,6 +23,7 @@ import {
   wrongKeyringError,
 } from '../data-folder/data-checks.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, makePrivate } from '../data-folder/data-folder.ts';
+import { pendingSqliteMigrations } from '../data-folder/pending-migrations.ts';
 import { bindFolderToAccounts } from '../external-accounts/external-accounts.ts';
 import type { BoxConfig } from '../options/config.ts';
 import { makesBackups } from '../options/mode.ts';

@@ -2,11 +2,11 @@
 
 import { existsSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
-import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../../services/syncstorage/sqlite/database.ts';
-import { MIGRATIONS as ACCOUNTS_MIGRATIONS } from '../../../storage/sql/migrate.ts';
-import { appliedAccountsMigrations, openSnapshot, recordsVersion } from '../../../storage/sqlite/completeness.ts';
-import type { DataFolder } from '../../data-folder/data-folder.ts';
-import { type BoxConfig, storeKindOf } from '../../options/config.ts';
+import { MIGRATIONS as RECORDS_MIGRATIONS } from '../../services/syncstorage/sqlite/database.ts';
+import { MIGRATIONS as ACCOUNTS_MIGRATIONS } from '../../storage/sql/migrate.ts';
+import { appliedAccountsMigrations, openSnapshot, recordsVersion } from '../../storage/sqlite/completeness.ts';
+import { type BoxConfig, storeKindOf } from '../options/config.ts';
+import type { DataFolder } from './data-folder.ts';
 
 /** Names the pending migrations. A database without a schema has none, because it has nothing to lose. */
 export function pendingSqliteMigrations(
