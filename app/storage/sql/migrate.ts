@@ -2,6 +2,7 @@
 
 import { sql } from 'kysely';
 import { DEFAULT_MIGRATION_TABLE, type Migration, Migrator } from 'kysely/migration';
+import { startNotingChanges } from './account-changes.ts';
 import { up as makeAccounts } from './migrations/0001-accounts.ts';
 import { up as makeAssignments } from './migrations/0002-assignments.ts';
 import { up as addOauth } from './migrations/0003-oauth.ts';
@@ -61,6 +62,7 @@ export async function migrateToLatest(database: Database): Promise<readonly stri
   if (error !== undefined) {
     throw new MigrationRefused("the store's schema could not be migrated", { cause: error });
   }
+  await startNotingChanges(database);
   return results.map(({ migrationName }) => migrationName);
 }
 

@@ -116,6 +116,8 @@ export interface Tables {
   feedReaders: { region: string; reader: string; cursor: string | null; holder: string; heldUntil: number };
   /** Users who were assigned to the node up to `revoked_before` are reassigned. */
   node_meta: { node_id: number; revoked_before: number };
+  /** SQLite only. */
+  accountChanges: { number: number; uid: string };
   /** MySQL only. */
   counters: { name: string; value: number };
 }

@@ -3,6 +3,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import type { SealingKeyring } from '../../../domain/accounts/sealing.ts';
 import { checkDecryption } from '../../../services/dbwriter/decryption-check.ts';
+import { withoutNotingChanges } from '../../../storage/sql/account-changes.ts';
 import { openSqlite } from '../../../storage/sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../../storage/sql/migrate.ts';
 import { accountsGaps } from '../../../storage/sqlite/completeness.ts';
@@ -86,13 +87,15 @@ export async function revokeAllCredentials(file: string, now: number): Promise<v
   const { database, close } = openSqlite({ file, readOnly: false });
   try {
     await migrateToLatest(database);
-    await database.transaction().execute(async (transaction) => {
-      for (const table of ['sessions', 'oneTimeTokens'] as const)
-        await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
-      // Queued emails are deleted too, because they contain codes.
-      for (const table of ['devices', 'deviceCommands', 'mails'] as const)
-        await transaction.deleteFrom(table).execute();
-    });
+    await database.transaction().execute((transaction) =>
+      withoutNotingChanges(transaction, async () => {
+        for (const table of ['sessions', 'oneTimeTokens'] as const)
+          await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
+        // Queued emails are deleted too, because they contain codes.
+        for (const table of ['devices', 'deviceCommands', 'mails'] as const)
+          await transaction.deleteFrom(table).execute();
+      }),
+    );
   } finally {
     await close();
   }
