@@ -75,6 +75,18 @@ export function restoreCommand(): Command {
       '--no-keep-passwords',
       'discard newer saved passwords: deleted ones come back, and changed ones can revert on every device',
     )
+    .addOption(
+      new Option(
+        '--apply-changes',
+        'with one archive, also apply the account changes that the backup folder has recorded since',
+      ).conflicts('user'),
+    )
+    .addOption(
+      new Option(
+        '--accept',
+        'with the backup folder, restore nothing, and let the server start with a data folder that is empty or has gone back in time',
+      ).conflicts(['mysql', 'keepAccounts', 'keepPasswords', 'setAside', 'user']),
+    )
     .option('--dry-run', 'print what would come from the backup, what would stay and what would be lost, and stop')
     .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
     .option(
@@ -85,9 +97,11 @@ export function restoreCommand(): Command {
     .addHelpText('after', PLAN_HELP)
     .action(async (file: string, options, command: Command) => {
       const { isDatabaseCopy, restoreCopy } = await import('../box/backup/restore/restore-copy.ts');
-      if (isDatabaseCopy(file)) {
-        if ((options.mysql ?? options.keepAccounts ?? options.user) !== undefined)
-          command.error('error: --mysql, --keep-accounts and --user apply only to a backup');
+      if (options.accept === true)
+        await (await import('../box/backup/restore/accept.ts')).acceptFolder(file, options, console);
+      else if (isDatabaseCopy(file)) {
+        if ((options.mysql ?? options.keepAccounts ?? options.user ?? options.applyChanges) !== undefined)
+          command.error('error: --mysql, --keep-accounts, --user and --apply-changes apply only to a backup');
         await restoreCopy(file, options, console);
       } else if (options.setAside === true)
         command.error(`error: option '--set-aside' takes a rescued copy (DATABASE.rescued-TIME), got '${file}'`);

@@ -16,7 +16,6 @@ import {
   DOCKER_SETTINGS,
   install,
   openFirefox,
-  PUBLIC_URL,
   piclIdp,
   readCaddyCa,
   SERVER,
@@ -121,9 +120,9 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     // Only the laptop has this password once the data volume is lost.
     await dataOf(laptop).saveLogin(LATER_LOGIN);
     await syncs(laptop);
-    await inClone('docker compose down && docker volume rm picl-idp_data && docker compose up -d');
-    await connect();
-    expect((await fetch(`${PUBLIC_URL}/__backups__`)).status).toBe(503);
+    await inClone('docker compose down && docker volume rm picl-idp_data');
+    await expect(inClone('docker compose up -d --wait')).rejects.toThrow(/exited \(78\)|unhealthy/);
+    expect(await inClone('docker compose logs picl-idp')).toContain('picl-idp restore /backups --accept');
     const [restore] = codeBlocks('backups.md', 'Restore');
     await inClone(restore);
     await connect();
@@ -146,6 +145,8 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     const output = await install(host);
     await (await saveFirstPassword()).stop();
     await (await openAdminPage(output)).backUp();
+    await piclIdp(host, 'accounts', 'invite', 'later@example.org');
+    await eventually(() => inClone('docker compose exec picl-idp grep -r later@example.org /backups'), SLOW);
     await scheduleResticCopy(host, 'compose');
     const settings = await inClone('cat .env');
 
@@ -153,6 +154,7 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     await host.run('docker image rm localhost/picl-idp && rm -rf .cache/restic /etc/cron.daily/picl-idp-restic');
     await host.run(codeBlocks('backups.md', 'Restore on a new host')[0]);
     expect(await inClone('cat .env')).toBe(settings);
+    expect(await piclIdp(host, 'accounts', 'list')).toMatch(/^later@example.org /m);
     expect(await passwordsOfNewProfile()).toEqual([LOGIN.password]);
   });
 

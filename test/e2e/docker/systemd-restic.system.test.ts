@@ -42,6 +42,7 @@ test('with systemd, the guide recovers a deleted account, and the restic recipe 
   await becomesHealthy();
   await host.run(`${AS_SERVICE_USER} picl-idp accounts invite ana@example.org`);
   await host.run(`${AS_SERVICE_USER} picl-idp backup data-backups/picl-idp-manual.tar.gz`);
+  await eventually(() => host.run('ls /home/picl-idp/data-backups/picl-idp-*-changes/state.json'));
   await scheduleResticCopy(host, 'systemd');
   const settings = await host.run(`cat ${UNIT} ${CADDYFILE}`);
 

@@ -4,12 +4,11 @@ import { execFileSync, execSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
-import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
+import { runStart, startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasFirefox } from '../../../tools/rigs/firefox.ts';
 import { signUp, startSyncingFirefox, syncs } from '../../../tools/rigs/syncing-firefox.ts';
 import { until } from '../../../tools/waiting.ts';
 import { dataOf } from '../../app/services/syncstorage/support/firefox-data.ts';
-import { revealToken, signInAsAdmin } from '../../support/admin.ts';
 import { fixedPorts } from '../../support/ports.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -40,8 +39,7 @@ function mountDisk(mountPoint: string, cleanup: AsyncDisposableStack): void {
   const backups = join(root, 'usb disk/backups');
   mountDisk(join(root, 'usb disk'), cleanup);
   const { options: portOptions } = await fixedPorts();
-  const start = (...options: readonly string[]) =>
-    startBox({ dataFolder, parameters: [...portOptions, '--admin', ...options] });
+  const start = (...options: readonly string[]) => startBox({ dataFolder, parameters: [...portOptions, ...options] });
   let box = await start();
   cleanup.defer(async () => void (await box.stop()));
 
@@ -59,24 +57,19 @@ function mountDisk(mountPoint: string, cleanup: AsyncDisposableStack): void {
   await box.stop({ keepData: true });
   box = await start('--backups', backups);
   await until('the backup', () => box.logs().includes('wrote and verified the backup'));
-  const archives = readdirSync(backups);
+  const listArchives = () => readdirSync(backups).filter((name) => name.endsWith('.tar.gz'));
+  const archives = listArchives();
   expect(archives.map((name) => statSync(join(backups, name)).mode & 0o777)).toEqual([0o777]);
   expect(box.logs()).toContain('Others may be able to read the backups');
   expect(await monitorStatus(box)).toBe(200);
 
   await box.kill();
   rmSync(dataFolder, { recursive: true });
-  box = await start('--backups', backups);
-  const [, message = ''] = /^backups (.*)$/m.exec(box.printed()) ?? [];
-  const admin = await signInAsAdmin(box, await revealToken(box));
-  expect((await admin.call('status')).body.backups.notices).toMatchObject([{ message }]);
-  expect(await monitorStatus(box)).toBe(503);
-  await until('the skipped backup', () => box.logs().includes('wrote no backup'));
-  expect(box.logs()).toContain(`"msg":${JSON.stringify(message)}`);
-  expect(readdirSync(backups)).toEqual(archives);
+  const { code, err } = await runStart([...portOptions, '--data', dataFolder, '--backups', backups]);
+  expect(code).toBe(78);
+  expect(listArchives()).toEqual(archives);
 
-  const [, restore = ''] = /stop the server, run `([^`]+)`, and start it again/.exec(message) ?? [];
-  await box.stop({ keepData: true });
+  const [, restore = ''] = /To restore the newest backup: (.*)/.exec(err) ?? [];
   expect(execSync(restore, { encoding: 'utf8' })).toContain(`Server: ${box.accountsUrl}`);
   box = await start('--backups', backups);
   expect(box.printed()).not.toMatch(/^backups /m);

@@ -323,10 +323,11 @@ const RESOLVER_RULES = `--host-resolver-rules=MAP ${LAN_HOST} 127.0.0.1, MAP * ~
     });
 
     test('lists each backup with its name and state, and offers no link to any', async () => {
-      const [changed = ''] = readdirSync(backups);
+      const listArchives = () => readdirSync(backups).filter((name) => name.endsWith('.tar.gz'));
+      const [changed = ''] = listArchives();
       await button('Back up now').click();
       await statusSays('written and verified');
-      const [verified] = readdirSync(backups).filter((name) => name !== changed);
+      const [verified] = listArchives().filter((name) => name !== changed);
       writeFileSync(join(backups, changed), 'cut short');
       for (const name of ['<b>by hand.tar.gz', 'notes.txt']) writeFileSync(join(backups, name), '');
       await button('Refresh').click();

@@ -53,6 +53,8 @@ const manifestSchema = z.object({
   users: z.int().nonnegative().optional(),
   /** Whether the data folder needed a repair, for example because an account was damaged. */
   isIncomplete: z.boolean().optional(),
+  /** The number of the latest account change in the backup. Version 0.10.0 and earlier do not write it. */
+  lastChange: z.int().optional(),
 });
 export type BackupManifest = z.infer<typeof manifestSchema>;
 

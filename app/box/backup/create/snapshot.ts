@@ -7,6 +7,7 @@ import type { progressLine } from '../../../platform/terminal/output.ts';
 import { DATABASES, realPathOf } from '../../data-folder/layout.ts';
 import { isRestoreInterrupted } from '../../data-folder/replacing.ts';
 import { BACKUPS_FILE, MANIFEST_FILE, writeManifest } from '../archive/manifest.ts';
+import { readLastChange } from '../changes/data-position.ts';
 import { type CheckedCopy, checkCopy, failuresOf } from '../contents/check-copy.ts';
 import { createProgressReporter } from '../contents/progress.ts';
 import { countUsers, readServerId, readServerUrl } from '../contents/server.ts';
@@ -74,6 +75,7 @@ export async function takeSnapshot(
     serverUrl: await readServerUrl(dataFolder),
     users: await countUsers(snapshotFolder),
     isIncomplete: failuresOf(checked).length > 0,
+    lastChange: readLastChange(snapshotFolder),
   });
   return { madeAt, checked, isCompacted, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
 }

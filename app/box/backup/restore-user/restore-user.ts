@@ -13,7 +13,9 @@ import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf } from '../../data-f
 import { replaceData, unstage } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
 import { checkFreeSpace } from '../archive/disk.ts';
+import { stageAcceptance } from '../changes/going-back.ts';
 import { copyDatabase } from '../contents/inspect-database.ts';
+import { readServerId } from '../contents/server.ts';
 import {
   announce,
   checkSpaceForMounted,
@@ -22,6 +24,7 @@ import {
   readDescription,
   type UnpackedBackup,
 } from '../restore/install.ts';
+import { findChangeRecord, showsGoingBack } from '../restore/later-changes.ts';
 import { createRestoreContext, lockAndRestore } from '../restore/restore.ts';
 import { describeBackup } from '../restore/restore-report.ts';
 import { runTask } from '../tasks/run-task.ts';
@@ -51,6 +54,8 @@ async function installUser(name: string, unpacked: UnpackedBackup, context: Rest
   const { folder, dryRun = false } = context;
   const description = await readDescription(unpacked);
   announce(describeBackup(description), context);
+  if (await showsGoingBack(await findChangeRecord(unpacked.file, folder, await readServerId(folder)), folder))
+    throw refusal(`${folder} has gone back in time. Start the server, which says how to repair that first`);
   const prepared = await prepare(name, unpacked, context);
   const plan = describePlan(prepared, context);
   announce(formatUserPlan(plan), context);
@@ -66,6 +71,8 @@ async function installUser(name: string, unpacked: UnpackedBackup, context: Rest
     rmSync(join(staging, entry), { recursive: true });
   await stageRecords(prepared, await stageAccounts(prepared, staging), staging, context);
   await checkSpaceForMounted(folder, staging);
+  // The change record has the account's row, but not its Sync uids.
+  await stageAcceptance(staging, { outdatesBackups: prepared.accountRow !== undefined });
   const replaced = replaceData(folder, staging);
   const startRefusal = adviseOnCopies(folder).refusal;
   if (startRefusal !== undefined) warnings.push(startRefusal);

@@ -1,11 +1,13 @@
 /** Chooses the archive for `picl-idp restore FOLDER`. If the choice could lose data, it is left to the operator. */
 
+import { dirname } from 'node:path';
 import { tableLines } from '../../../platform/terminal/table-lines.ts';
 import { escapeForTerminal } from '../../../platform/terminal/terminal-text.ts';
 import { readEntry } from '../archive/archive.ts';
 import { type ListedArchive, listArchives, type UnreadableArchive } from '../archive/listing.ts';
 import { BACKUPS_FILE, BackupRefused } from '../archive/manifest.ts';
 import { containerAdvice, explainUnreadable } from '../archive/streams.ts';
+import { hasRecordedAccounts } from '../changes/change-record.ts';
 import { describeServer } from './restore-report.ts';
 
 export interface Inspection {
@@ -107,9 +109,12 @@ function newestOfServer({ manifest }: ListedArchive, newestFirst: readonly Order
 /** Returns one server's newest complete backup that has users, preceded by the newer ones that are not complete. */
 async function findChoices(newestFirst: readonly ListedArchive[], inspect: Inspect): Promise<readonly Choice[]> {
   const choices: Choice[] = [];
-  for (const archive of newestFirst.filter(({ manifest }) => manifest.users !== 0)) {
+  for (const archive of newestFirst) {
+    const { users, serverId } = archive.manifest;
+    if (users === 0 && !(await hasRecordedAccounts(dirname(archive.file), serverId))) continue;
     const inspection = await assess(archive, inspect);
-    if (inspection.users === 0) continue;
+    // Older manifests have no number of users.
+    if (users === undefined && inspection.users === 0) continue;
     choices.push({ ...archive, ...inspection });
     if (inspection.state === 'complete') break;
   }

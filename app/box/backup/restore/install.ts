@@ -15,6 +15,7 @@ import { isUsableStore } from '../contents/accounts.ts';
 import { checkpointDatabase, hasLog } from '../contents/databases.ts';
 import { countUsers, isSameServer, readServerId, readServerUrl } from '../contents/server.ts';
 import type { Progress } from '../tasks/run-task.ts';
+import { findChangeRecord, showsGoingBack } from './later-changes.ts';
 import { findRevertedAddresses, judgePeople, type UserIndexes } from './people.ts';
 import { formatPlan, type Plan, type PlanSummary, summarizePlan } from './plan-report.ts';
 import { type PresentRecords, withPresentRecords } from './present-records.ts';
@@ -39,6 +40,8 @@ export interface RestoreOptions extends PasswordOptions {
   readonly mysql?: string | undefined;
   /** Fails instead of installing the backup's accounts. */
   readonly keepAccounts?: boolean | undefined;
+  /** Applies the recorded account changes although the operator has named an archive. */
+  readonly applyChanges?: boolean | undefined;
   /** Skips the questions. */
   readonly yes?: boolean | undefined;
   /** Stops after the plan, and asks nothing. */
@@ -65,29 +68,27 @@ export interface UnpackedBackup {
 /** Replaces the data folder's files with the staged ones. The caller has locked the folder. */
 export async function install(unpacked: UnpackedBackup, context: RestoreContext): Promise<RestoreResult> {
   const { staging, manifest } = unpacked;
-  const { folder, mysql, keepAccounts, dryRun = false } = context;
+  const { folder, keepAccounts, dryRun = false } = context;
   const description = await readDescription(unpacked);
   announce(describeBackup(description), context);
 
   // 1. Compare the data folder with the backup. A folder that lists the backup's id is at least as new as the backup.
   // A folder that was replaced with an older copy does not list it.
-  // A dry run leaves a write-ahead log unmerged. Without one, this only checks that no other process has the file open.
-  // The check would turn an empty file into a database.
-  const isEmpty = (file: string) => statSync(file, { throwIfNoEntry: false })?.size === 0;
-  for (const file of DATABASES.map((name) => join(folder, name)))
-    if (!dryRun || !(hasLog(file) || isEmpty(file))) await checkpointDatabase(file);
+  await checkpointDatabases(folder, dryRun);
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
+  const record = await findChangeRecord(unpacked.file, folder, description.serverId);
+  const hasGoneBack = isFolderNewer && (await showsGoingBack(record, folder));
 
   // 2. Reduce the staged files to those that must be installed, print the plan, and ask the operator where needed.
-  const stagingOptions = { folder, manifest, mysql, isFolderNewer, isAnotherServer };
+  const stagingOptions = { ...context, manifest, isFolderNewer, isAnotherServer, hasGoneBack, record };
   const { assignedUids, userIndexes, store, ...prepared } = await prepareStaging(staging, stagingOptions);
   const keepsAccounts = prepared.accounts === 'kept';
   if (!keepsAccounts && keepAccounts === true) throw new Error(ACCOUNTS_NOT_KEPT);
   const warnings = [...prepared.warnings];
   const revertedAddresses = findRevertedAddresses(userIndexes);
   const review = async (plan: Plan | undefined) => {
-    announce(formatPlan({ accounts: prepared.accounts, revertedAddresses, store }, plan), context);
+    announce(formatPlan({ ...prepared, revertedAddresses, store }, plan), context);
     if (!keepsAccounts && isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
   };
   let records: StagedRecords;
@@ -95,7 +96,7 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
     await review(undefined);
     records = { ...notCompared('no-sync-data', context), plan: null };
   } else {
-    const options = { staging, isFolderNewer, keepsAccounts, assignedUids, userIndexes, review };
+    const options = { staging, isFolderNewer, hasGoneBack, keepsAccounts, assignedUids, userIndexes, review };
     const step = (present: PresentRecords) => stageRecords(present, options, context);
     records = await withPresentRecords({ folder, staging, isAnotherServer, progress: context.progress }, step);
   }
@@ -125,9 +126,18 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   };
 }
 
+export async function checkpointDatabases(folder: string, dryRun: boolean): Promise<void> {
+  // A dry run leaves a write-ahead log unmerged. Without one, this only checks that no other process has the file open.
+  // The check would turn an empty file into a database.
+  const isEmpty = (file: string) => statSync(file, { throwIfNoEntry: false })?.size === 0;
+  for (const file of DATABASES.map((name) => join(folder, name)))
+    if (!dryRun || !(hasLog(file) || isEmpty(file))) await checkpointDatabase(file);
+}
+
 interface RecordsOptions {
   readonly staging: string;
   readonly isFolderNewer: boolean;
+  readonly hasGoneBack: boolean;
   readonly keepsAccounts: boolean;
   readonly assignedUids: readonly number[];
   readonly userIndexes: UserIndexes;

@@ -11,6 +11,8 @@ export interface UserIndexes {
   readonly backup: UserIndex;
   /** The accounts before the restore. */
   readonly present: UserIndex;
+  /** The accounts after the restore, if it applies recorded changes to one of the two. */
+  readonly changed?: UserIndex | undefined;
   readonly keepsAccounts: boolean;
 }
 
@@ -44,11 +46,11 @@ interface JudgedUid {
 
 /** @returns the people in the order of their first uid */
 export function judgePeople(plans: readonly UserPlan[], userIndexes: UserIndexes): readonly Person[] {
-  const { backup, present, keepsAccounts } = userIndexes;
-  const remaining = keepsAccounts ? present : backup;
+  const { backup, present } = userIndexes;
+  const remaining = remainingOf(userIndexes);
   const accessInBackup = accessIn(backup);
   const accessNow = accessIn(present, backup);
-  const accessAfterRestore = keepsAccounts ? accessNow : accessInBackup;
+  const accessAfterRestore = accessIn(remaining, backup);
   const judgedUids = plans.map((plan): JudgedUid => {
     const { uid, storage, isInBackup } = plan;
     const backupUser = backup.users.get(uid);
@@ -72,19 +74,24 @@ export function judgePeople(plans: readonly UserPlan[], userIndexes: UserIndexes
   return [...byOwner].map(([owner, owned]) => judgePerson(nameOf(owner), owned));
 }
 
+function remainingOf({ backup, present, changed, keepsAccounts }: UserIndexes): UserIndex {
+  return changed ?? (keepsAccounts ? present : backup);
+}
+
 export interface RevertedAddress {
   readonly present: string;
   readonly restored: string;
 }
 
 /** Lists the accounts that get an earlier email address back. That needs readable present accounts. */
-export function findRevertedAddresses({ backup, present, keepsAccounts }: UserIndexes): readonly RevertedAddress[] {
-  if (keepsAccounts) return [];
+export function findRevertedAddresses(userIndexes: UserIndexes): readonly RevertedAddress[] {
+  const { backup, present } = userIndexes;
+  const remaining = remainingOf(userIndexes);
   return [...present.accounts].flatMap(([uid, { address }]) => {
-    const restored = backup.accounts.get(uid)?.address;
-    return address === undefined || restored === undefined || address === restored
-      ? []
-      : { present: address, restored };
+    const restored = remaining.accounts.get(uid)?.address;
+    if (address === undefined || restored === undefined || address === restored) return [];
+    // A recorded change may have brought a later address.
+    return restored === backup.accounts.get(uid)?.address ? { present: address, restored } : [];
   });
 }
 

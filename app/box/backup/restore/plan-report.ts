@@ -2,6 +2,7 @@
 
 import { escapeForTerminal } from '../../../platform/terminal/terminal-text.ts';
 import { RECORDS_FILE } from '../../data-folder/layout.ts';
+import { type AccountChanges, formatChanges } from '../changes/change-list.ts';
 import type { Person, RevertedAddress, Verdict } from './people.ts';
 import type { PresentRecords } from './present-records.ts';
 import { countOf, type PasswordChoice } from './saved-passwords.ts';
@@ -143,16 +144,24 @@ function namesOf(people: readonly Person[]): readonly string[] {
 
 interface AccountsPlan {
   readonly accounts: 'kept' | 'restored';
+  readonly accountChanges: AccountChanges;
   readonly revertedAddresses: readonly RevertedAddress[];
   readonly store: AccountsStore;
 }
 
 /** @param plan undefined if the restore changes no Sync data */
-export function formatPlan({ accounts, revertedAddresses, store }: AccountsPlan, plan: Plan | undefined): string {
+function describeAccounts({ accounts, accountChanges }: AccountsPlan): string {
+  if (accounts === 'kept') return 'The present accounts stay.';
+  return accountChanges.outcome === 'applied'
+    ? 'The accounts come from the backup and the changes that were recorded since. All sessions end.'
+    : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end. A changed email address goes back too, so its old mailbox can reset the password.';
+}
+
+export function formatPlan(accountsPlan: AccountsPlan, plan: Plan | undefined): string {
+  const { accountChanges, revertedAddresses, store } = accountsPlan;
   const lines = [
-    accounts === 'kept'
-      ? 'The present accounts stay.'
-      : 'The accounts come from the backup. Later changes to them are LOST, and all sessions end. A changed email address goes back too, so its old mailbox can reset the password.',
+    describeAccounts(accountsPlan),
+    ...formatChanges(accountChanges),
     ...formatRevertedAddresses(revertedAddresses),
     ...(plan === undefined
       ? ['The backup has no Sync data.']

@@ -12,7 +12,7 @@ import type { DatabaseSync } from 'node:sqlite';
 import * as z from 'zod';
 import { tryParseJson } from '../../../platform/text/json-depth.ts';
 import { inTransaction, openRecords } from '../../../services/syncstorage/sqlite/database.ts';
-import { ERASE_ALL_HISTORIES } from '../../../services/syncstorage/sqlite/password-history/schema.ts';
+import { DROP_ALL_DATES, ERASE_ALL_HISTORIES } from '../../../services/syncstorage/sqlite/password-history/schema.ts';
 import { type Progress, runTask, type Task } from '../tasks/run-task.ts';
 import { noteChoiceTime, repeatChoice } from './data-types.ts';
 import { carryHistories } from './password-history.ts';
@@ -32,6 +32,8 @@ export interface RecordsRestore extends Situation {
    * node's URL since the backup.
    */
   readonly keepsAccounts: boolean;
+  /** Whether the present database has gone back in time itself. @default false */
+  readonly hasGoneBack?: boolean;
   /** The uids that have an account once the restore is complete. Undefined for a copy, which loses no uid. */
   readonly assignedUids: readonly number[] | undefined;
   /** Hundredths of a second since the epoch. */
@@ -78,7 +80,10 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
   const withLaterChoice = users.filter(({ types }) => types.turnedOff.length + types.turnedOn.length > 0);
   const merged = new Set([...withNewerPasswords, ...withLaterChoice.map(({ uid }) => uid)]);
   // The users whose devices must upload again. Devices know a copy's sync ids, and a salvaged storage lacks most collections.
-  const renewed = [...(isCopy ? merged : restored), ...(present.state === 'salvaged' ? kept : [])];
+  const renewed = [
+    ...(isCopy ? merged : restored),
+    ...(present.state === 'salvaged' || restore.hasGoneBack ? kept : []),
+  ];
   const lists = { restored, kept, renewed, withNewerPasswords };
   // A write-ahead log would hold a second copy of the data that stays. A rollback journal has no added pages.
   database.exec('PRAGMA main.journal_mode = DELETE');
@@ -99,6 +104,17 @@ export function applyRecordsPlan(restore: RecordsRestore, { users, keepsPassword
     if (present.uri !== undefined) carryHistories(database, { uids, isFolderNewer, now });
   });
   database.exec('PRAGMA main.journal_mode = WAL');
+}
+
+/** Makes the devices of every user upload their data again. @param now hundredths of a second since the epoch */
+export function renewAllSyncIds(file: string, now: number): void {
+  using database = openRecords(file);
+  inTransaction(database, () => {
+    database.exec('CREATE TEMP TABLE renewed AS SELECT DISTINCT uid FROM collections');
+    advanceTimestamps(database, now);
+    renewMetaRecords(database);
+    database.exec(DROP_ALL_DATES);
+  });
 }
 
 function openWithPresent({ file, present, isCopy }: RecordsRestore): DatabaseSync {

@@ -1,5 +1,42 @@
 /** Decides whether a restore keeps the data folder's accounts and its other files, or takes those of the backup. */
 
+import type { BackupManifest } from '../archive/manifest.ts';
+import type { AccountChanges } from '../changes/change-list.ts';
+import type { UserIndex } from '../contents/user-index.ts';
+
+export interface StagingOptions {
+  readonly folder: string;
+  readonly manifest: BackupManifest;
+  /** The value of `--mysql`. */
+  readonly mysql?: string | undefined;
+  /** Whether the backup was made from this folder. */
+  readonly isFolderNewer: boolean;
+  readonly isAnotherServer: boolean;
+  /** Whether the folder is newer than the backup, but older than the server's last state. */
+  readonly hasGoneBack: boolean;
+  /** The path of the server's change record, if one was found. */
+  readonly record: string | undefined;
+  /** Whether the operator has named the backup folder rather than an archive. */
+  readonly choosesArchive: boolean;
+  readonly applyChanges?: boolean | undefined;
+}
+
+/** What the accounts contribute to the restore, wherever they come from. */
+export interface StagedAccounts {
+  readonly restoreCase: RestoreCase;
+  /** Whether the staged database is installed. For accounts that stay, it is a changed copy. */
+  readonly installsAccounts: boolean;
+  readonly keepsKeyring: boolean;
+  /** The Sync uids that have an account once the restore is complete. */
+  readonly users: readonly number[];
+  /** The present accounts. */
+  readonly userIndex: UserIndex;
+  /** The accounts after the restore, if it applies recorded changes. */
+  readonly changedUserIndex?: UserIndex | undefined;
+  readonly accountChanges: AccountChanges;
+  readonly warnings: readonly string[];
+}
+
 interface Effects {
   readonly keepsAccounts: boolean;
   /** The folder's secrets and its list of backups. */

@@ -32,6 +32,7 @@ import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../da
 import { discardStaging, newReplacedFolderName, replaceData, startStaging } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
 import { checkFreeSpace, explainFullDisk } from '../archive/disk.ts';
+import { stageAcceptance } from '../changes/going-back.ts';
 import { decryptAccounts } from '../contents/accounts.ts';
 import { hasLog, immutableUri } from '../contents/databases.ts';
 import {
@@ -230,6 +231,7 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
   if (!(await confirm('Move the present database aside, and install the copy?', consequence)))
     return { ...UNCHANGED, plan, revertedAddresses };
   await checkSpaceForMounted(folder, staging);
+  await stageAcceptance(staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
   if (reported !== undefined) {

@@ -3,6 +3,7 @@
 import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../platform/firefox/password-advice.ts';
 import { escapeForTerminal } from '../../../platform/terminal/terminal-text.ts';
 import type { BackupManifest } from '../archive/manifest.ts';
+import type { AccountChanges } from '../changes/change-list.ts';
 import type { RevertedAddress } from './people.ts';
 import { NOT_RESTORED, type PlanSummary } from './plan-report.ts';
 import { countOf, describeSavedPasswords, type SavedPasswords } from './saved-passwords.ts';
@@ -58,7 +59,9 @@ export function formatReport(result: RestoreResult): readonly string[] {
   ];
 }
 
-function describeData({ folder, madeAt, accounts, hasLocalAccounts, plan }: RestoreResult): readonly string[] {
+function describeData(result: RestoreResult): readonly string[] {
+  const { folder, madeAt, accounts, accountChanges, hasLocalAccounts, plan } = result;
+  const changed = accountChanges.changes.length === 0 ? [] : [describeChanges(accountChanges)];
   const countIn = (group: keyof PlanSummary['groups']) => plan?.groups[group]?.count ?? 0;
   const restored = countIn('restored');
   const missed = [...NOT_RESTORED, 'unfinishedInBackup' as const].reduce((sum, group) => sum + countIn(group), 0);
@@ -68,14 +71,19 @@ function describeData({ folder, madeAt, accounts, hasLocalAccounts, plan }: Rest
     const next = hasLocalAccounts
       ? 'All users must sign in again.'
       : 'Start the box with the same --accounts option as before.';
-    return [`${folder} has ${data} of ${madeAt}.`, ...exception, next];
+    return [`${folder} has ${data} of ${madeAt}.`, ...changed, ...exception, next];
   }
   const data =
     restored === 0
       ? 'has no Sync data from the backup'
       : `has the Sync data of ${madeAt} for ${countOf(restored, 'user')}`;
   const kept = hasLocalAccounts ? 'accounts, account passwords and sessions' : 'users';
-  return [`${folder} ${data}.`, ...exception, `Its newer ${kept} were kept.`];
+  return [`${folder} ${data}.`, ...exception, `Its newer ${kept} were kept.`, ...changed];
+}
+
+function describeChanges({ outcome, changes }: AccountChanges): string {
+  const subject = `The later changes of ${countOf(changes.length, 'account')} were`;
+  return outcome === 'applied' ? `${subject} applied.` : `${subject} SKIPPED: see --apply-changes above.`;
 }
 
 export function formatDryRun(warnings: readonly string[]): readonly string[] {

@@ -16,6 +16,7 @@ import { readManifest } from '../archive/archive.ts';
 import { describeExposure } from '../archive/disk.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';
 import type { BackupManifest } from '../archive/manifest.ts';
+import { readAcceptance } from '../changes/going-back.ts';
 import type { ArchiveRequest } from './backup-process.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { type BackupHistory, type HistoryChange, openHistory, updateHistory, type WrittenBackup } from './history.ts';
@@ -61,7 +62,8 @@ export interface BackupFolder {
   refresh(): Promise<void>;
   /**
    * Looks for foreign backups: those that may have users and were made from another data folder. If there are any,
-   * records a notice for the operator and returns true. Call this for a server without users, which may have lost them.
+   * returns true, and records a notice unless the operator has accepted this data folder. Call this for a server without
+   * users, which may have lost them.
    */
   checkForForeignBackups(): Promise<boolean>;
   dismissNotices(): Promise<void>;
@@ -135,7 +137,8 @@ function manageFolder(options: BackupFolderOptions, initialHistory: BackupHistor
 
   const checkForForeignBackups = async () => {
     const isFound = await hasForeignBackups(folder, dataFolder);
-    if (isFound) await saveHistory((current) => withForeignBackups(current, folder));
+    if (isFound && (await readAcceptance(dataFolder)) === '')
+      await saveHistory((current) => withForeignBackups(current, folder));
     return isFound;
   };
 

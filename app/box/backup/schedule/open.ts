@@ -9,9 +9,14 @@ import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../../data-folder/layou
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../../options/config.ts';
 import { makesBackups } from '../../options/mode.ts';
 import { operatorCommand } from '../../options/operator-command.ts';
+import { readLastChange, readLastSyncWrite } from '../changes/data-position.ts';
+import { createRecorder, type Recorder } from '../changes/recorder.ts';
+import { refuseEarlierFolder, refuseEmptyFolder } from '../changes/start-check.ts';
 import { openBackupFolder } from './backup-folder.ts';
 import { writeVerifiedArchive } from './backup-process.ts';
 import { defaultBackupFolder } from './default-folder.ts';
+import { describeFailure } from './inspect-folder.ts';
+import type { FormatCommand } from './notices.ts';
 import { createScheduler, type StartingScheduler } from './scheduler.ts';
 
 const DEFAULT_DAYS = 7;
@@ -29,6 +34,7 @@ interface BackupsContext {
 /**
  * @returns undefined if backups are off
  * @throws ConfigError or a file system error if a folder that the operator has named cannot be used
+ * @throws DataFolderInvalid if the backup folder shows that the data folder has gone back in time
  */
 export async function openBackups(context: BackupsContext): Promise<StartingScheduler | undefined> {
   const { config, release, environment, startedBy, output } = context;
@@ -47,6 +53,16 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
     const lost = findLost();
     if (lost.length > 0) throw new Error(`${lost.join(', ')}: deleted or replaced while in use; see the server's log`);
   };
+  const hasAccounts = storeKindOf(config) === 'sqlite';
+  const formatCommand: FormatCommand = (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters);
+  const checkFolder = isDefault ? defaultFolder.check : async () => undefined;
+  const startCheck = { dataFolder, backupFolder: path, checkFolder, formatCommand };
+  // This comes first, because a backup of such a folder would become the newest one.
+  await refuseEarlierFolder(startCheck, {
+    lastChange: hasAccounts ? readLastChange(dataFolder) : undefined,
+    lastSyncWrite: config.BOX_STORAGE_NODE === undefined ? readLastSyncWrite(dataFolder) : undefined,
+  });
+
   const folder = await openBackupFolder({
     folder: path,
     checkDefault: isDefault ? defaultFolder.check : undefined,
@@ -63,15 +79,39 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
     folder,
     omissions: listOmissions(config),
     log,
-    formatCommand: (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters),
+    formatCommand,
+    recorderFailure: () => {
+      const failure = recorder.failure();
+      return failure && { kind: 'folder', at: failure.at, reason: describeFailure(failure.error) };
+    },
     now: Date.now,
     uptime: readUptime,
   });
-  const startSchedule = () => {
-    findLost = trackFiles(databasesInUse(config));
-    scheduler.startSchedule();
+  const recorder: Recorder = createRecorder({
+    ...startCheck,
+    hasAccounts,
+    hasRecords: config.BOX_STORAGE_NODE === undefined,
+    checkDatabases: refuseLostDatabases,
+    newestBackup: () => folder.history().backups.at(-1)?.name,
+    backUpNow: scheduler.backUpNow,
+    log,
+  });
+  return {
+    ...scheduler,
+    checkForForeignBackups: async () => {
+      await scheduler.checkForForeignBackups();
+      if (folder.history().foreignBackups?.isDismissed !== true) await refuseEmptyFolder(startCheck);
+    },
+    startSchedule: () => {
+      findLost = trackFiles(databasesInUse(config));
+      scheduler.startSchedule();
+      recorder.start();
+    },
+    stop: async () => {
+      await scheduler.stop();
+      await recorder.stop();
+    },
   };
-  return { ...scheduler, startSchedule };
 }
 
 function databasesInUse(config: BoxConfig): readonly string[] {

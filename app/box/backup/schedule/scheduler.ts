@@ -40,6 +40,7 @@ export interface StartingScheduler extends BackupScheduler {
   /**
    * Records a notice if the backup folder has backups of another data folder, which suggests that the data was lost.
    * Call this for a server without users, before anyone can sign up.
+   * @throws DataFolderInvalid if they are certain to have users, unless the operator has accepted this data folder
    */
   checkForForeignBackups(): Promise<void>;
   /** Starts the nightly backups. Call this once the databases exist. */
@@ -53,6 +54,8 @@ interface SchedulerOptions {
   readonly log: Log;
   /** Formats the commands that notices ask the operator to run. */
   readonly formatCommand: FormatCommand;
+  /** Returns why the change record is not up to date. */
+  readonly recorderFailure?: () => BackupFailure | undefined;
   readonly now: () => number;
   readonly uptime: () => Uptime;
   /** @default POLL_INTERVAL_MS */
@@ -130,7 +133,7 @@ export function createScheduler(options: SchedulerOptions): StartingScheduler {
       folder: folder.path,
       isRunning: runningBackup !== undefined,
       last: last && { name: last.name, madeAt: last.madeAt, bytes: last.bytes },
-      failure: refresher.failure() ?? backupFailure,
+      failure: refresher.failure() ?? backupFailure ?? options.recorderFailure?.(),
       skippedAt,
       isOverdue: isBackupOverdue(time, succeededAt ?? startedAt),
       nextAt: nextAttemptAt(time, { succeededAt, failedAt }),
