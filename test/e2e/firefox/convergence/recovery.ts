@@ -1,5 +1,6 @@
 /** Two open Firefoxes of one user, each with data that the other lacks, whose storage has just become empty. */
 
+import { resolve } from 'node:path';
 import { expect } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { waitForEmails } from '../../../../tools/prove/services/mailbox.ts';
@@ -25,6 +26,7 @@ import {
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const SITE = 'https://bank.example';
 const NAMES = ['first', 'second'];
+const SKIP_TIME = { NODE_OPTIONS: `--import "${resolve('test/e2e/firefox/convergence/skip-time.mjs')}"` };
 
 interface Setup {
   readonly accounts: TestBox;
@@ -66,11 +68,23 @@ const CAUSES = {
 export type Cause = keyof typeof CAUSES;
 export const ALL_CAUSES = Object.keys(CAUSES) as Cause[];
 
-/** @param declined the engines that the user has turned off */
-export async function startRecovery(cleanup: AsyncDisposableStack, cause: Cause, declined: readonly string[] = []) {
+export interface Browsers {
+  readonly first: TestFirefox;
+  readonly second: TestFirefox;
+}
+
+interface RecoveryOptions {
+  /** The engines that the user has turned off. */
+  readonly declined?: readonly string[];
+  /** Runs while the storage still has its data. */
+  readonly prepare?: (browsers: Browsers) => Promise<void>;
+}
+
+export async function startRecovery(cleanup: AsyncDisposableStack, cause: Cause, options: RecoveryOptions = {}) {
+  const { declined = [], prepare } = options;
   const stopLater = <Part extends { stop(): Promise<unknown> }>(part: Part) =>
     cleanup.adopt(part, async () => void (await part.stop()));
-  const accounts = stopLater(await startBox({ isInMemory: true }));
+  const accounts = stopLater(await startBox({ isInMemory: true, environment: SKIP_TIME }));
   await signUp(accounts, ANA);
   const parameters = ['--accounts', accounts.accountsUrl, '--sign-up', 'open', ...(await fixedPorts()).options];
   const startSyncServer = async () => stopLater(await startBox({ parameters, isInMemory: true }));
@@ -94,6 +108,7 @@ export async function startRecovery(cleanup: AsyncDisposableStack, cause: Cause,
     await first.run(turnOff, declined);
     for (const firefox of [first, second]) await syncs(firefox);
   }
+  await prepare?.({ first, second });
   const engines = await first.run(enabledEngines);
   for (const [index, firefox] of browsers.entries()) await save(firefox, NAMES[index] ?? '');
   const replaceSyncServer = async () => {
@@ -107,6 +122,11 @@ export async function startRecovery(cleanup: AsyncDisposableStack, cause: Cause,
     engines,
     /** Opens the first profile again, after its Firefox has quit. */
     reopenFirst: () => openProfile(firstProfile),
+    /** Saves waiting for ten minutes. Call it once, and not after a move from another server. */
+    expireLease: async () => {
+      process.kill(accounts.pid, 'SIGUSR2');
+      await until('the clock to skip', () => accounts.printed().includes('skipped the lease'), FIREFOX_WAIT);
+    },
     hasRequestWaited: () => syncServer.logs().includes('a request waits for a first sync'),
   };
 }

@@ -1,6 +1,5 @@
 /** Two real Firefoxes meet an empty storage, for each cause and at several points of the first one's upload. */
 
-import { setTimeout as wait } from 'node:timers/promises';
 import { describe, expect, jest, test } from '@jest/globals';
 import { hasFirefox } from '../../../../tools/rigs/firefox.ts';
 import { FIREFOX_WAIT } from '../../../../tools/rigs/syncing-firefox.ts';
@@ -20,7 +19,7 @@ import { enabledEngines, expireToken, isIdle, isPaused, pauseBefore, syncTabs, t
 
 jest.setTimeout(300_000);
 
-/** A little more than the time after which an idle holder loses the lease. */
+/** A little more than the time after which a restarted Firefox outwaits its own lease. */
 const LEASE_EXPIRY_MS = 52_000;
 const SUCCESS = { login: 'success.login', sync: 'success.sync' };
 const ALL_BUT_TABS = ['prefs', 'passwords', 'bookmarks', 'addons', 'history'];
@@ -37,7 +36,7 @@ const POINTS = [
   describe.each(ALL_CAUSES)('after %s', (cause) => {
     test.each(POINTS)('if the second starts $point', async ({ request, declined }) => {
       await using cleanup = new AsyncDisposableStack();
-      const recovery = await startRecovery(cleanup, cause, declined);
+      const recovery = await startRecovery(cleanup, cause, { declined });
       await syncWithOverlap(recovery, request);
       await expectDelivery(recovery);
       await expectConvergence(recovery);
@@ -69,8 +68,8 @@ const POINTS = [
     const recovery = await startRecovery(cleanup, 'a deletion');
     const { first, second } = recovery;
     await syncWithPause(first, request, async () => {
-      await wait(LEASE_EXPIRY_MS);
-      await trySync(second);
+      await recovery.expireLease();
+      expect(await second.sync()).toMatchObject(SUCCESS);
       if (token === 'a renewed') await first.run(expireToken);
     });
     await expectConvergence(recovery);
@@ -80,7 +79,10 @@ const POINTS = [
     await using cleanup = new AsyncDisposableStack();
     const recovery = await startRecovery(cleanup, 'a first sign-in');
     await syncWithPause(recovery.first, 'PUT crypto/keys', async () => {
-      expect(await recovery.second.sync()).toMatchObject(SUCCESS);
+      const secondSync = recovery.second.sync();
+      await until('the second browser to wait', recovery.hasRequestWaited, FIREFOX_WAIT);
+      await recovery.expireLease();
+      expect(await secondSync).toMatchObject(SUCCESS);
     });
     await expectConvergence(recovery);
   });
@@ -93,7 +95,7 @@ const POINTS = [
     await trySync(first);
     const engines = await first.run(enabledEngines);
     expect(engines).toEqual(['prefs', 'passwords', 'tabs', 'bookmarks']);
-    await wait(LEASE_EXPIRY_MS);
+    await recovery.expireLease();
     await trySync(second);
     await expectDelivery({ ...recovery, engines });
     await expectConvergence({ ...recovery, engines });
@@ -129,7 +131,7 @@ const POINTS = [
     const recovery = await startRecovery(cleanup, 'a deletion');
     const { first, second, engines } = recovery;
     await first.run(syncTabs);
-    await wait(LEASE_EXPIRY_MS);
+    await recovery.expireLease();
     for (let count = 0; count < 2; count += 1) await trySync(second);
     await second.run(expireToken);
     await second.run(turnOff, ['prefs']);
@@ -139,7 +141,7 @@ const POINTS = [
 
   test('a user who syncs only tabs gets them', async () => {
     await using cleanup = new AsyncDisposableStack();
-    const recovery = await startRecovery(cleanup, 'a deletion', ALL_BUT_TABS);
+    const recovery = await startRecovery(cleanup, 'a deletion', { declined: ALL_BUT_TABS });
     const { first, second } = recovery;
     const url = new URL('/__version__', await first.storageUrl()).href;
     await (await first.browser.newPage()).goto(url);
