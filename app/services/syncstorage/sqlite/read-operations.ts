@@ -46,7 +46,7 @@ export function createReadOperations({ reader, leases, activity, prepareAccess, 
     *record(target, id) {
       yield* prepareAccess(target);
       const record = reader.record(target, id);
-      if (record !== undefined) activity?.noteDownload(target);
+      if (record !== undefined) activity?.noteDownload(target, [record]);
       return record;
     },
     *page(target, selection, options, check) {
@@ -56,7 +56,7 @@ export function createReadOperations({ reader, leases, activity, prepareAccess, 
       // No record is newer than its collection, so an unchanged collection needs no query.
       if (modified <= (selection.newer ?? 0)) return { records: [], next: undefined };
       const page = reader.page(target, selection, options);
-      if (page.records.length > 0) activity?.noteDownload(target);
+      activity?.noteDownload(target, page.records);
       return page;
     },
     *readLease(caller) {

@@ -5,7 +5,7 @@
  * would beat every other device. A replaced login therefore gets a *date*, and a refill uses that as its timestamp.
  *
  * Firefox 153 counts a download of a changed password as a change. So a date must be later than the last time that
- * another device could have saved or downloaded an earlier version, and should be earlier than the latest change.
+ * a device could have uploaded or downloaded an earlier version, and should be earlier than the latest change.
  *
  * Only the write that creates a storage's first `passwords` collection is backdated. No device can have read anything
  * from it yet, so none misses a record with `newer=`. Its keys are new too, so no restore mixes it with older records.
@@ -18,7 +18,7 @@ import type { DeviceActivity } from './device-activity.ts';
 import type { ExpiryClock } from './expiry-clock.ts';
 
 /**
- * A date lies halfway between the other devices' activity and the upload, which allows for wrong clocks and for a late
+ * A date lies halfway between that time and the latest upload, which allows for wrong clocks and for a late
  * upload. A day covers a clock that is set to the wrong time zone.
  */
 const MARGIN_MAX = toSyncTime(DAY_MS);
@@ -26,7 +26,7 @@ const MARGIN_MAX = toSyncTime(DAY_MS);
 /** Call it after the recording triggers are installed, whose view and functions it uses. */
 export function startDating(database: DatabaseSync, clock: ExpiryClock, activity: DeviceActivity): void {
   database.function('expiryCutoff', () => clock.cutoff());
-  database.function('otherDevicesActiveAt', (owner) => activity.otherDevicesActiveAt(String(owner)));
+  database.function('transferredAt', (owner, modified) => activity.transferredAt(String(owner), Number(modified)));
   database.function('downloadedAt', (owner) => activity.downloadedAt(String(owner)));
   database.exec(`${DATE_REPLACED}; ${START_REFILL}; ${DATE_ADDED}`);
 }
@@ -38,7 +38,7 @@ const DATE_REPLACED = `
     AND new.payload IS NOT old.payload BEGIN
     INSERT INTO passwordDates (owner, id, date, savedAt)
     SELECT owner, new.id, earliest + max(0, min(${MARGIN_MAX}, (new.modified - earliest) / 2)), savedAt FROM (
-      SELECT owner, savedAt, max(old.modified, CAST(otherDevicesActiveAt(owner) AS INTEGER)) AS earliest
+      SELECT owner, savedAt, CAST(transferredAt(owner, old.modified) AS INTEGER) AS earliest
       FROM recordedCollections WHERE number = new.collection)
     WHERE true ON CONFLICT (owner, id) DO UPDATE SET date = excluded.date, savedAt = excluded.savedAt, refilledAt = NULL;
   END`;

@@ -168,13 +168,18 @@ describe('a refill uses the ordinary timestamp', () => {
 
 describe("a login's next date, for a change at 900, is", () => {
   const download = (send: SendRequest) => send('GET', `${PASSWORDS}?full=1`);
+  const saveAndDownloadAnother = async () => {
+    await upload(laptop(), 'another');
+    await laptop()('GET', `${PASSWORDS}?full=1&newer=${START / 1000 + 300}`);
+  };
 
   test.each<[string, () => Promise<unknown>, number]>([
     ['after its previous upload', async () => undefined, 600],
     ["after another device's download at 700", () => download(desk()), 800],
     ["after another device's download of one record", () => desk()('GET', `${PASSWORDS}/bank`), 800],
     ['not moved by a download without records', () => desk()('GET', `${PASSWORDS}?ids=unknown`), 600],
-    ["not moved by the writer's own download, with an earlier token", () => download(laptop()), 600],
+    ["after the writer's own download, which it may be sending back", () => download(laptop()), 800],
+    ["not moved by the writer's download of a later record, with an earlier token", saveAndDownloadAnother, 600],
     ["not moved by another user's download", () => download(ben()), 600],
     ['after a restart of the server, which forgets downloads', () => restart(30), 800],
     ["after another device's refill, however early its timestamp is", () => refill(700), 800],
@@ -204,13 +209,15 @@ test('a date is at most a day after the previous upload', async () => {
 
 test('an account that is evicted from memory counts as active until its last download', () => {
   let now = 100;
+  const record = { id: 'bank', modified: 50, sortindex: null, payload: '' };
   const activity = createDeviceActivity(() => now);
-  const download = (owner: string) => activity.noteDownload({ uid: 7, validAt: 0, collection: 'passwords', owner });
+  const download = (owner: string) =>
+    activity.noteDownload({ uid: 7, validAt: 0, collection: 'passwords', owner }, [record]);
   now = 200;
   download('ana');
   now = 300;
   for (let count = 0; count < 10_000; count += 1) download(`user ${count}`);
-  expect([activity.otherDevicesActiveAt('ana'), activity.downloadedAt('ana')]).toEqual([200, 200]);
+  expect([activity.transferredAt('ana', 50), activity.downloadedAt('ana')]).toEqual([200, 200]);
 });
 
 describe('dates are dropped', () => {
