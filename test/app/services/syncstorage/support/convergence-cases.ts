@@ -15,6 +15,8 @@ interface Setup {
   readonly declined: readonly string[];
   /** Whether both devices have synced before, and the user has then deleted the data. */
   readonly wasDeleted: boolean;
+  /** Without sessions, a stall already ends the lease. @default true */
+  readonly hasSessions?: boolean;
   /** Whether the user turns their data types on again after a 503, which can cut the first list of engines short. */
   readonly checksDataTypes?: boolean;
 }
@@ -23,6 +25,8 @@ type Story = (first: SteppedDevice, second: SteppedDevice, wait: Wait) => Promis
 
 const RANDOM_RUNS = Number(process.env['FUZZ_CASES'] ?? 40);
 const ALL = Number.POSITIVE_INFINITY;
+const STALL_MS = 2 * MINUTE_MS;
+const LEASE_EXPIRY_MS = 11 * MINUTE_MS;
 const PAIRS = {
   'two desktops': [SimulatedDesktop, SimulatedDesktop],
   'a desktop and a phone': [SimulatedDesktop, SimulatedPhone],
@@ -41,12 +45,17 @@ const INTERRUPTIONS: Readonly<Record<string, Story>> = {
     await second.send(ALL);
   },
   'the first restarts': (first) => first.restart(),
+  'the first stalls, and the second gives up waiting': async (_first, second, wait) => {
+    await second.send(ALL);
+    wait(STALL_MS);
+    await second.send(ALL);
+  },
   'the first pauses, and the second takes over': (_first, second, wait) => {
-    wait(2 * MINUTE_MS);
+    wait(LEASE_EXPIRY_MS);
     return second.send(ALL);
   },
   'the first sleeps, the second takes over, and the first wakes with a new token': async (first, second, wait) => {
-    wait(2 * MINUTE_MS);
+    wait(LEASE_EXPIRY_MS);
     await second.send(ALL);
     wait(8 * HOUR_MS);
     first.renewToken();
@@ -56,7 +65,7 @@ const INTERRUPTIONS: Readonly<Record<string, Story>> = {
     second,
     wait,
   ) => {
-    wait(2 * MINUTE_MS);
+    wait(LEASE_EXPIRY_MS);
     await second.send(ALL);
     first.renewToken();
     await first.send(1);
@@ -64,7 +73,7 @@ const INTERRUPTIONS: Readonly<Record<string, Story>> = {
   },
   'the first goes offline, and the second takes over': async (first, second, wait) => {
     await first.goOffline();
-    wait(2 * MINUTE_MS);
+    wait(LEASE_EXPIRY_MS);
     await second.send(ALL);
   },
 };
@@ -80,7 +89,8 @@ const ACTIONS = {
   'sync tabs': (device) => device.send(ALL, ['tabs']),
   'go offline': (device) => device.goOffline(),
   'renew token': async (device) => device.renewToken(),
-  pause: async (_device, wait) => wait(2 * MINUTE_MS),
+  stall: async (_device, wait) => wait(STALL_MS),
+  pause: async (_device, wait) => wait(LEASE_EXPIRY_MS),
 } satisfies Record<string, (device: SteppedDevice, wait: Wait) => Promise<unknown>>;
 
 const RANDOM_STEPS = fc.array(
@@ -118,16 +128,17 @@ export function convergenceCases(instances: () => readonly [Instance, ...Instanc
   let requestCount = 0;
 
   async function expectConvergence(setup: Setup, story: Story, label = ''): Promise<void> {
-    const { kinds, declined, wasDeleted, checksDataTypes = false } = setup;
+    const { kinds, declined, wasDeleted, hasSessions = true, checksDataTypes = false } = setup;
     const all = instances();
     const [{ admin, clock }] = all;
     const uid = ++lastUid;
-    const connect = (salt: string): SendRequest => {
-      const senders = all.map((instance) => instance.user(uid, { salt }));
+    const connect = (session: string, salt: string): SendRequest => {
+      const claims = { salt, sid: hasSessions ? session.repeat(64) : undefined };
+      const senders = all.map((instance) => instance.user(uid, claims));
       return (...request) => (senders[requestCount++ % senders.length] as SendRequest)(...request);
     };
-    const first = new SteppedDevice('first', kinds[0], declined, connect);
-    const second = new SteppedDevice('second', kinds[1], declined, connect);
+    const first = new SteppedDevice('first', kinds[0], declined, (salt) => connect('a', salt));
+    const second = new SteppedDevice('second', kinds[1], declined, (salt) => connect('b', salt));
     const wait = (ms: number) => {
       clock.ms += ms;
     };
@@ -174,6 +185,7 @@ export function convergenceCases(instances: () => readonly [Instance, ...Instanc
       const setups = fc.record({
         declined: fc.subarray(['addons']),
         wasDeleted: fc.boolean(),
+        hasSessions: fc.boolean(),
       });
       const property = fc.property(setups, RANDOM_STEPS, (setup, steps) =>
         expectConvergence({ ...setup, kinds, checksDataTypes: true }, storyOf(steps)),
