@@ -154,5 +154,5 @@ async function runRestore(
 }
 
 function describeAccountRollback({ name }: BoxBackup): string {
-  return `A box has no journal, so a restore of its accounts undoes all sign-ups, deletions, changes of email addresses and account passwords, second factors, recovery keys and locks since ${name}. Used codes and leaked account passwords work again. If the box was rebuilt since, its present users are replaced.`;
+  return `A box has no journal, so a restore of its accounts undoes all sign-ups, deletions, account password changes, email address changes, second factors, recovery keys and locks since ${name}. Used codes and leaked account passwords work again. If the box was rebuilt since, its present users are replaced.`;
 }

@@ -169,7 +169,7 @@ async function stageRecords(
   if (!dryRun) await tasks.apply({ users, keepsPasswords: passwords === 'keep' });
   const result =
     present.uri === undefined
-      ? notCompared(present.state === 'other-server' ? 'not-listed' : 'unreadable', context)
+      ? notCompared(present.state === 'other-server' ? 'other-server' : 'unreadable', context)
       : passwordResult(newer, passwords);
   return { ...result, plan: summarizePlan(plan, { namesAll: dryRun }) };
 }

@@ -4,7 +4,7 @@ import { RECORDS_FILE } from '../../data-folder/layout.ts';
 import type { UserPlan } from './user-plan.ts';
 
 const WHY_NOT_COMPARED = {
-  'not-listed': "the data folder is another server's",
+  'other-server': "the data folder is another server's",
   unreadable: `the data folder's ${RECORDS_FILE} was missing, damaged, or changed by a newer release`,
   'no-sync-data': 'the backup has no Sync data',
 };
@@ -73,7 +73,7 @@ export function describeSavedPasswords(saved: SavedPasswords): readonly string[]
       ? []
       : [`The newer saved passwords of ${countOf(usersWithOtherKeys, 'user')} could not be kept.`];
   if (outcome === 'no-sync-data') return [];
-  if (outcome === 'not-listed' || outcome === 'unreadable') return ['No newer saved passwords were kept.'];
+  if (outcome === 'other-server' || outcome === 'unreadable') return ['No newer saved passwords were kept.'];
   if (outcome === 'none-to-keep') return lost.length > 0 ? lost : ['No restored user had newer saved passwords.'];
   return [`${outcome === 'kept' ? 'Kept' : 'Discarded'} the newer saved passwords: ${describeNewer(saved)}.`, ...lost];
 }
