@@ -5,6 +5,9 @@ import type { Log } from '../../platform/log/log.ts';
 import { BOX_METRICS, type MaintenanceConfig } from './config.ts';
 import { putBoxMetrics } from './metrics.ts';
 
+/** Each backup is a new version of one object. Versions are kept for 35 days, more than this class's minimum of 30. */
+const UPLOAD_OPTIONS = { storageClass: 'STANDARD_IA', overwrites: true } as const;
+
 /**
  * Makes a separate backup for each account, so that neither depends on the other's bucket.
  * @returns whether all of them succeeded.
@@ -20,8 +23,7 @@ export async function backUpBox(config: MaintenanceConfig, log: Log): Promise<bo
   for (const { url, metric } of destinations) {
     if (url === undefined) continue;
     try {
-      // Backups are kept for 35 days, which exceeds this class's minimum of 30.
-      await backUp(url, { data: config.MAINTENANCE_DATA_FOLDER, json: true, storageClass: 'STANDARD_IA' }, console);
+      await backUp(url, { data: config.MAINTENANCE_DATA_FOLDER, json: true, s3: UPLOAD_OPTIONS }, console);
       await putBoxMetrics(config, { [metric]: 1 });
     } catch (err) {
       log.error({ err }, `the backup to ${url} failed`);

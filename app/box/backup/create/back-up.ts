@@ -8,6 +8,7 @@ import { type Output, progressLine } from '../../../platform/terminal/output.ts'
 import { packFiles } from '../archive/archive.ts';
 import { checkFreeSpace, describeExposure, explainFullDisk, formatByteSize } from '../archive/disk.ts';
 import { BackupRefused, quoteUntrusted } from '../archive/manifest.ts';
+import { checkNewObject, type UploadOptions } from '../archive/s3.ts';
 import { refuseTerminalOutput } from '../archive/streams.ts';
 import { failuresOf } from '../contents/check-copy.ts';
 import { createProgressReporter } from '../contents/progress.ts';
@@ -25,8 +26,7 @@ interface BackupOptions {
   readonly data: string;
   readonly json: boolean;
   readonly allowDamagedAccounts?: boolean;
-  /** For a backup to S3. @default STANDARD */
-  readonly storageClass?: 'STANDARD_IA';
+  readonly s3?: UploadOptions;
 }
 
 interface BackupResult extends Snapshot {
@@ -47,6 +47,7 @@ export async function backUp(file: string, options: BackupOptions, output: Outpu
   if (destination.kind === 'stdout') refuseTerminalOutput();
   await checkSourceFolder(dataFolder);
   if (destination.kind === 'file') checkNewFile(destination.location);
+  if (destination.kind === 's3' && options.s3?.overwrites !== true) await checkNewObject(destination.location);
 
   const backup = await writeBackup(dataFolder, destination, options);
 
@@ -68,7 +69,7 @@ export async function backUp(file: string, options: BackupOptions, output: Outpu
 async function writeBackup(
   dataFolder: string,
   destination: Destination,
-  { json, storageClass }: BackupOptions,
+  { json, s3 }: BackupOptions,
 ): Promise<BackupResult> {
   const progress = progressLine({ json });
   const databaseBytes = measureDatabases(dataFolder);
@@ -80,7 +81,7 @@ async function writeBackup(
       const snapshot = await takeSnapshot(dataFolder, snapshotFolder, progress);
       const onBytes = createProgressReporter(progress, { what: 'compressed', all: measureDatabases(snapshotFolder) });
       const archive = packFiles(snapshotFolder, { names: snapshot.names, onBytes });
-      const bytes = await writeArchive(archive, destination, { workFolder, storageClass });
+      const bytes = await writeArchive(archive, destination, { workFolder, s3 });
       return { ...snapshot, dataFolder, destination, bytes };
     });
   } catch (error) {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { flushToDiskSync } from '../../../platform/files/atomic-file.ts';
 import { isLink } from '../../data-folder/layout.ts';
-import { isS3Url, uploadToS3 } from '../archive/s3.ts';
+import { isS3Url, type UploadOptions, uploadToS3 } from '../archive/s3.ts';
 import { PIPE, writeToStandardOutput } from '../archive/streams.ts';
 
 export interface Destination {
@@ -24,8 +24,7 @@ export interface Destination {
 
 interface WriteOptions {
   readonly workFolder: string;
-  /** Applies only to S3. */
-  readonly storageClass: 'STANDARD_IA' | undefined;
+  readonly s3: UploadOptions | undefined;
 }
 
 /** @param argument a path, an S3 URL, or `-` for stdout */
@@ -48,10 +47,10 @@ export function checkNewFile(file: string): void {
 export function writeArchive(
   archive: AsyncIterable<Buffer>,
   { kind, location }: Destination,
-  { workFolder, storageClass }: WriteOptions,
+  { workFolder, s3 }: WriteOptions,
 ): Promise<number> {
   if (kind === 'stdout') return writeToStandardOutput(archive);
-  if (kind === 's3') return uploadToS3(location, archive, storageClass);
+  if (kind === 's3') return uploadToS3(location, archive, s3);
   return writeToFile(archive, location, workFolder);
 }
 
