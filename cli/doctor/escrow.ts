@@ -18,7 +18,7 @@ export const escrowCheck: Check = {
 /** Reads no secret's value, so it sets off no alarm. */
 async function checkEscrow(environment: Environment): Promise<Result> {
   const publicKey = environment.backups?.escrowKey;
-  if (publicKey === undefined) return warning('if the keyring is lost, no backup can be decrypted', ESCROW_SETUP);
+  if (publicKey === undefined) return reportMissingKey(environment);
   using cleanup = new DisposableStack();
   const holder = await openSecretHolder(environment, cleanup);
   const versions = await holder.versions();
@@ -37,4 +37,12 @@ async function checkEscrow(environment: Environment): Promise<Result> {
   const changed = [...versions].filter(([name, version]) => !record.digests.includes(digestOf(name, version)));
   if (changed.length === 0) return ok(`${lastExport} is current`);
   return fault(`${lastExport} is older than ${changed.map(([name]) => name).join(', ')}`, remedy);
+}
+
+/** Copies in a second account are meant to outlive this account, but the keyring would be lost with it. */
+function reportMissingKey({ backups }: Environment): Result {
+  if (backups?.copyToAccount === undefined)
+    return warning('if the keyring is lost, no backup can be decrypted', ESCROW_SETUP);
+  const detail = `the copies in account ${backups.copyToAccount} cannot be decrypted without an export of the secrets`;
+  return fault(detail, ESCROW_SETUP);
 }

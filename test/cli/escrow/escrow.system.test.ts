@@ -94,6 +94,9 @@ async function restoreCassandra(): Promise<void> {
 
 test('doctor asks for a key, and then for an export, which needs all secrets', async () => {
   expect(await doctor(PROD)).toBe('warning: if the keyring is lost, no backup can be decrypted');
+  expect(await doctor({ ...PROD, backups: { copyToAccount: '222222222222' } })).toBe(
+    'fault: the copies in account 222222222222 cannot be decrypted without an export of the secrets',
+  );
   await deploySecrets();
   await expect(exportTo(file)).rejects.toThrow('missing or damaged: idp-key-set');
   await init();
