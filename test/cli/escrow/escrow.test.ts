@@ -2,7 +2,7 @@
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { openFolderSecrets } from '../../../app/box/data-folder/folder-secrets.ts';
 import { escrowCheck } from '../../../cli/doctor/escrow.ts';
 import { escrowCommand } from '../../../cli/escrow/command.ts';
@@ -43,6 +43,39 @@ test('only the private key opens an export, and only for its own environment', a
   );
   writeFileSync(file, readFileSync(file, 'utf8').slice(0, -5));
   expect((await escrow('verify', file, '--key', key)).stderr).toContain('it is damaged');
+});
+
+describe('files that were copied by hand', () => {
+  async function verifyChanged(name: 'key' | 'export', change: (text: string) => string | Buffer): Promise<string> {
+    const folder = tempDir();
+    const key = join(folder, 'key');
+    const file = join(folder, 'export');
+    const header = { format: 1, environment: 'prod', host: 'a.example', exportedAt: '2026-12-24T09:00:00Z' } as const;
+    await writeEscrowFile(file, { ...header, secrets: { keyring: 'hidden' } }, await createKeyFile(key));
+    const { d } = JSON.parse(readFileSync(key, 'utf8'));
+    writeFileSync(join(folder, name), change(readFileSync(join(folder, name), 'utf8').trim()));
+    const { stdout, stderr } = await escrow('verify', file, '--key', key);
+    expect(stderr).not.toContain(d.slice(10, 20));
+    return stdout + stderr;
+  }
+  const wrap = (text: string) => `\uFEFF${text.replace(/.{1,64}/g, '  $&\r\n')}`;
+  const toUtf16 = (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le');
+  const WORKS = 'has these secrets of prod';
+
+  test.each<['key' | 'export', string, (text: string) => string | Buffer, string]>([
+    ['key', 'wrapped lines', wrap, WORKS],
+    ['export', 'wrapped lines', wrap, WORKS],
+    ['key', 'typographic quotes', (text) => text.replace(/"(.*?)"/g, '“$1”'), WORKS],
+    ['key', 'trailing commas', (text) => text.replace('}', ',},'), WORKS],
+    ['export', 'quotes and a comma', (text) => `“${text}”,`, WORKS],
+    ['key', 'UTF-16', toUtf16, 'key: wrong encoding: save the file as UTF-8'],
+    ['export', 'UTF-16', toUtf16, 'export: wrong encoding: save the file as UTF-8'],
+    ['key', 'a lost brace', (text) => text.slice(0, -1), 'it is not valid JSON'],
+    ['key', 'a wrong secret', (text) => text.replace(/("d":".).{8}/, '$1AAAAAAAA'), 'key has a typing error'],
+    ['export', "an email's quote marks", (text) => `> ${text}`, 'export has the character ">"'],
+  ])('the %s with %s is read, or the cause is named', async (name, _change, change, expected) => {
+    expect(await verifyChanged(name, change)).toContain(expected);
+  });
 });
 
 test('--keep-existing repairs a secret that is not JSON, and keeps a rotated one', () => {
