@@ -1,14 +1,17 @@
 /** Finds the backups in a folder, which may also hold other servers' backups and unrelated files. */
 
+import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describeFileError, ignoreMissing } from '../../../platform/files/file-errors.ts';
 import { explain } from '../../../platform/text/explain.ts';
 import { readEntry } from './archive.ts';
 import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, parseManifest } from './manifest.ts';
 
-/** Hidden entries belong to running backups and file transfers. */
-const ARCHIVE_NAME = /^[^.].*\.(tar\.gz|tgz)$/i;
+/** Hidden entries belong to running backups and file transfers. A download may have removed or added `.gz`. */
+const ARCHIVE_NAME = /^[^.].*\.(tar|tgz)(\.gz){0,2}$/i;
+/** The endings of other archive formats and of encrypted files. */
+const REPACKED_NAME = /\.(7z|age|bz2|enc|gpg|lz4|rar|xz|zip|zst)$/i;
 /** The date tells a backup from a release archive, such as `picl-idp-0.6.0.tar.gz`. */
 const BACKUP_NAME = /^picl-idp-(\d{4}-\d\d-\d\d)/i;
 
@@ -40,8 +43,8 @@ export function isArchiveName(name: string): boolean {
 export async function listArchives(folder: string): Promise<Listing> {
   const archives: ListedArchive[] = [];
   const unreadable: UnreadableArchive[] = [];
-  const names = (await readdir(folder)).filter(isArchiveName);
-  for (const name of names.sort()) {
+  const names = (await readdir(folder)).sort();
+  for (const name of names.filter(isArchiveName)) {
     const file = join(folder, name);
     let manifestText: string | undefined;
     try {
@@ -58,7 +61,30 @@ export async function listArchives(folder: string): Promise<Listing> {
       unreadable.push({ file, date, code, reason: isRefused ? explain(error) : describeFileError(error, file) });
     }
   }
-  return { archives, unreadable };
+  return { archives, unreadable: [...unreadable, ...findRepacked(folder, names, archives)] };
+}
+
+/** Finds the backups that exist only in a form that a restore cannot read, so that none is passed over silently. */
+function findRepacked(
+  folder: string,
+  names: readonly string[],
+  archives: readonly ListedArchive[],
+): UnreadableArchive[] {
+  const stemOf = (name: string) => name.split('.', 1)[0];
+  const readableStems = new Set(archives.map(({ file }) => stemOf(basename(file))));
+  return names.flatMap((name) => {
+    const date = BACKUP_NAME.exec(name)?.[1];
+    if (date === undefined || readableStems.has(stemOf(name))) return [];
+    const file = join(folder, name);
+    const reason = describeRepacking(file);
+    return reason === undefined ? [] : [{ file, date, code: undefined, reason }];
+  });
+}
+
+function describeRepacking(path: string): string | undefined {
+  if (REPACKED_NAME.test(path)) return 'it was repacked or encrypted: extract the .tar or .tar.gz file from it';
+  if (!existsSync(join(path, MANIFEST_FILE))) return undefined;
+  return 'it was unpacked: pack it again with tar -czf FILE.tar.gz -C FOLDER .';
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Tests each rule by which a restore chooses from a folder. `choosing.test.ts` runs the command on real archives. */
 
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { beforeEach, expect, test } from '@jest/globals';
 import { type BackupManifest, BackupRefused } from '../../../../app/box/backup/archive/manifest.ts';
 import { chooseArchive, type Inspection } from '../../../../app/box/backup/restore/choose-archive.ts';
@@ -63,6 +64,30 @@ test('an unreadable backup is skipped only if its name has an earlier day', asyn
   expect(await choose()).toBe('first.tgz');
   writeFileSync(join(folder, 'picl-idp-2027-01-10.tgz'), 'damaged');
   await expect(choose()).rejects.toThrow('may be the newest backup');
+});
+
+test.each([
+  ['second.tar', gunzipSync],
+  ['second.tar.gz', gunzipSync],
+  ['second.tar.gz.gz', gzipSync],
+])('a newer backup that a download has turned into %s is chosen', async (name, change) => {
+  addSecond();
+  writeFileSync(join(folder, name), change(readFileSync(join(folder, 'second.tgz'))));
+  rmSync(join(folder, 'second.tgz'));
+  expect(await choose()).toBe(name);
+});
+
+test('a newer backup that was repacked or unpacked is named, unless its original is there too', async () => {
+  const stem = join(folder, 'picl-idp-2027-01-11');
+  writeFileSync(`${stem}.tar.gz.sha256`, '');
+  expect(await choose()).toBe('first.tgz');
+  writeFileSync(`${stem}.tar.zst`, '');
+  mkdirSync(stem);
+  writeFileSync(join(stem, 'contents.json'), '');
+  await expect(choose()).rejects.toThrow(/11 is unusable: it was unpacked.*zst is unusable: it was repacked/s);
+  addSecond();
+  renameSync(join(folder, 'second.tgz'), `${stem}.tar.gz`);
+  expect(await choose()).toBe('picl-idp-2027-01-11.tar.gz');
 });
 
 test('an unreadable backup without a date in its name is not skipped', async () => {
