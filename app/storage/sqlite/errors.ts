@@ -2,6 +2,9 @@
 
 import { StoreUnavailable } from '../errors.ts';
 
+const SQLITE_ERROR = 1;
+/** The message for an invalid schema format number in the header, which has no result code of its own. */
+const DAMAGED_FORMAT_NUMBER = 'unsupported file format';
 const SQLITE_BUSY = 5;
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. Other errors, such as a missing permission, say nothing about the data. */
 const CORRUPTION_CODES = [11, 26];
@@ -49,6 +52,7 @@ export function isBusyError(error: unknown): boolean {
 
 export function isCorruptionError(error: unknown): boolean {
   const code = extendedCodeOf(error);
+  if (code === SQLITE_ERROR) return (error as Error).message === DAMAGED_FORMAT_NUMBER;
   return CORRUPTION_CODES.includes(code & PRIMARY_CODE_MASK) || code === SQLITE_IOERR_SHORT_READ;
 }
 

@@ -7,7 +7,7 @@ import { findLostLog, lockExclusively } from '../../../storage/sqlite/damage.ts'
 import { isBusyError, isCorruptionError } from '../../../storage/sqlite/errors.ts';
 import { realPathOf } from '../../data-folder/layout.ts';
 import { quoteUntrusted } from '../archive/manifest.ts';
-import { runCheckPragma } from './records-check.ts';
+import { findHeaderProblem, runCheckPragma } from './records-check.ts';
 
 /** SQLite's busy timeout. A service process that is still shutting down may hold a lock. */
 const BUSY_TIMEOUT_MS = 5000;
@@ -29,7 +29,7 @@ export function findCorruption(file: string): string | undefined {
   try {
     using database = new DatabaseSync(file, { readOnly: true });
     const problem = runCheckPragma(database, 'integrity_check(1)');
-    return problem && quoteUntrusted(problem);
+    return problem === undefined ? findHeaderProblem(file) : quoteUntrusted(problem);
   } catch (error) {
     if (isCorruptionError(error)) return quoteUntrusted((error as Error).message);
     throw new Error(`${file} cannot be read`, { cause: error });

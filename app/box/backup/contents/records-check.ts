@@ -8,6 +8,7 @@
  * 4. One scan of each index checks that checksum, the order of the entries and their uniqueness.
  */
 
+import { closeSync, openSync, readSync } from 'node:fs';
 import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
 import { isCorruptionError } from '../../../storage/sqlite/errors.ts';
 import type { Task } from '../tasks/run-task.ts';
@@ -32,6 +33,8 @@ const INDEXES: readonly Index[] = [
   { name: 'recordsByEnd', columns: ['expires'], partialOn: 'expires' },
 ];
 const ROWS_PER_REPORT = 65_536;
+/** The header's "file format write version". @see https://www.sqlite.org/fileformat2.html */
+const WRITE_VERSION = { offset: 18, max: 2 };
 
 /** An index, and what the table says that it must hold. */
 interface Expectation extends Index {
@@ -51,13 +54,32 @@ export function findRecordsProblem(file: string, onProgress: (fraction: number) 
   try {
     using database = new DatabaseSync(file, { readOnly: true });
     return (
-      runCheckPragma(database, 'quick_check(1)') ?? checkSmallTables(database) ?? checkRecords(database, onProgress)
+      runCheckPragma(database, 'quick_check(1)') ??
+      checkSmallTables(database) ??
+      checkRecords(database, onProgress) ??
+      findHeaderProblem(file)
     );
   } catch (error) {
     // The service writes no integer that JavaScript cannot represent.
     if (isCorruptionError(error) || Object(error).code === 'ERR_OUT_OF_RANGE') return (error as Error).message;
     throw new Error(`${file} cannot be read`, { cause: error });
   }
+}
+
+/**
+ * Finds the damage that makes a database read-only, which SQLite's own checks accept. This releases the process's
+ * locks on the file, so do not use it in a server.
+ * @param file a path or a `file:` URI
+ */
+export function findHeaderProblem(file: string): string | undefined {
+  const version = Buffer.alloc(1);
+  const descriptor = openSync(file.startsWith('file:') ? new URL(file) : file, 'r');
+  try {
+    readSync(descriptor, version, { position: WRITE_VERSION.offset });
+  } finally {
+    closeSync(descriptor);
+  }
+  return version.readUInt8() > WRITE_VERSION.max ? 'an invalid write version in the header' : undefined;
 }
 
 /** Whether every index of `records` is one that the checksums cover. */
