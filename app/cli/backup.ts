@@ -6,7 +6,7 @@ import { defaultDataFolder, jsonOption } from './options.ts';
 export function backupCommand(): Command {
   return new Command('backup')
     .description(
-      'Backs up a running or stopped box to a single file. Protect the file, because it contains every key. Accounts in MySQL need their own backup.',
+      'Backs up a running or stopped box to a single file. Protect the file, because it holds the keys to all accounts. Accounts in MySQL need their own backup.',
     )
     .argument('[file]', 'file to create, for example picl-idp.tar.gz or s3://BUCKET/KEY; - for standard output')
     .option('--data <folder>', 'data folder of the box', defaultDataFolder())

@@ -21,7 +21,8 @@ const FIXES: Readonly<Record<string, string>> = {
   databases:
     'Correct the file’s permissions. If it is lost or damaged, read the server’s log first, which names any rescued copy. Without one, stop the server and restore a backup.',
   keyring: 'Put the original secrets/sealing-keyring.json back before you restart. Every backup has a copy.',
-  secrets: 'Put the file back or correct its permissions before you restart. Every backup has a copy.',
+  secrets:
+    'Put the file back or correct its permissions before you restart. Every backup has those that a start cannot create again.',
   tokenserver: `With external accounts, check the allow list, the clock, and the route to the accounts service. ${SERVICE_FIX}`,
 };
 

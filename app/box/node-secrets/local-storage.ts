@@ -11,7 +11,7 @@ import { readJsonSecret } from '../../platform/settings/secrets.ts';
 
 export const LOCAL_STORAGE_FILE = 'local-storage.json';
 
-const localStorageSchema = z.object({
+export const localStorageSchema = z.object({
   /** The public URL, which requests are signed for. */
   node: z.string(),
   /** Where to send them. */

@@ -13,7 +13,7 @@ export async function describeExposure(file: string): Promise<string | undefined
   const { mode } = await stat(file);
   const isReadableByOthers = (mode & 0o044) !== 0 && ((await stat(folder)).mode & 0o011) !== 0;
   if (!isReadableByOthers) return undefined;
-  return `Others may be able to read the backups in ${folder}, whose file system gives them mode ${(mode & 0o777).toString(8)}. They hold every key of the server, so restrict the share or its mount options.`;
+  return `Others may be able to read the backups in ${folder}, whose file system gives them mode ${(mode & 0o777).toString(8)}. They hold the keys to all accounts, so restrict the share or its mount options.`;
 }
 
 /** In bytes. Some FUSE file systems report no size at all, which counts as unlimited. */

@@ -12,6 +12,15 @@ export const KEYRING = 'secrets/sealing-keyring.json';
 export const NODE_SECRETS_FILE = 'secrets/token-signing.json';
 /** The files with the private keys that sign certificates and access tokens. */
 export const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
+/** The files that authenticate calls between the services of one host. */
+export const INTERNAL_SECRETS = [
+  'secrets/webhead-dbwriter.json',
+  'secrets/webhead-keysigner.json',
+  'secrets/tokenserver-dbwriter.json',
+  'secrets/operator-dbwriter.json',
+];
+/** The file that authenticates the dbwriter's calls to the storage service. A `--managed-storage` node has a copy. */
+export const STORAGE_API_SECRET = 'secrets/dbwriter-syncstorage.json';
 
 /**
  * Reads a secret file without checking its permissions.

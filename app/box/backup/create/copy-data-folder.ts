@@ -19,6 +19,7 @@ import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FIL
 import { ACCEPTANCE_FILE } from '../changes/going-back.ts';
 import { usesMysql, writeUserList } from '../contents/mysql.ts';
 import { BACKUP_HISTORY_FILE } from '../schedule/history.ts';
+import { createSecretFilter } from './live-secrets.ts';
 
 const BUSY_TIMEOUT_MS = 5000;
 /** Pages copied between progress updates (16 MiB). */
@@ -48,6 +49,8 @@ export interface CopiedFiles {
   readonly names: readonly string[];
   /** Skipped files: unknown entries, and files in `secrets` and `https` with an unsupported name, size or type. */
   readonly leftOut: readonly string[];
+  /** The secrets that the folder has, but that a backup must not hold. */
+  readonly withheld: readonly string[];
   /** The reason and the fix, for each path in `secrets` and `https` that could not be read. */
   readonly unreadable: ReadonlyMap<string, string>;
 }
@@ -93,6 +96,7 @@ export async function copyData(
   return {
     names: [...names, ...plain.names, ...(isOnMysql ? [USER_LIST_FILE] : [])],
     leftOut: [...unknown, ...plain.leftOut],
+    withheld: plain.withheld,
     unreadable: plain.unreadable,
   };
 }
@@ -115,7 +119,9 @@ function openSnapshot(folder: string, name: string): DatabaseSync {
 async function copyPlainFolders(folder: string, target: string): Promise<CopiedFiles> {
   const names: string[] = [];
   const leftOut: string[] = [];
+  const withheld: string[] = [];
   const unreadable = new Map<string, string>();
+  const filterSecret = await createSecretFilter(folder, target);
   const tryRead = <Value>(name: string, read: (path: string) => Promise<Value>) =>
     read(join(folder, name)).catch((error: unknown) => {
       unreadable.set(name, `${name} cannot be read: ${describeFileError(error, join(folder, name))}`);
@@ -128,13 +134,15 @@ async function copyPlainFolders(folder: string, target: string): Promise<CopiedF
     for (const entry of entries.sort().filter((name) => !name.endsWith('.new') && !name.startsWith('..'))) {
       const name = `${subfolder}/${entry}`;
       const content = await tryRead(name, (path) => readIfAllowed(path, sizeLimitFor(name)));
-      if (content !== undefined) {
-        await writeFile(join(target, name), content, { mode: 0o600 });
+      const copy = content && filterSecret(name, content);
+      if (copy !== undefined) {
+        await writeFile(join(target, name), copy, { mode: 0o600 });
         names.push(name);
-      } else if (!unreadable.has(name)) leftOut.push(name);
+      } else if (content !== undefined) withheld.push(name);
+      else leftOut.push(name);
     }
   }
-  return { names, leftOut, unreadable };
+  return { names, leftOut: leftOut.filter((name) => !unreadable.has(name)), withheld, unreadable };
 }
 
 /** @param bytesMax undefined if a backup may not have a file of this name */

@@ -48,7 +48,7 @@ export async function takeSnapshot(
   const copied = await copyData(dataFolder, snapshotFolder, onProgress);
 
   const copyCheck = await checkCopy(snapshotFolder, [...copied.unreadable.keys()], progress);
-  const source = await inspectSourceFolder(dataFolder, copyCheck.summary);
+  const source = await inspectSourceFolder(dataFolder, copyCheck.summary, copied.withheld);
   const problems = [...copied.unreadable.values(), ...copyCheck.problems, ...source.folderProblems];
   const checked = { ...copyCheck, problems };
 

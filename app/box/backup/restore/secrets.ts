@@ -7,19 +7,30 @@
  * - NODE_SECRETS_FILE: node-secrets.ts decides.
  * - All other secrets, and the HTTPS files: {@link findReasonToKeep} decides.
  * - SIGNING_KEYS follow that rule too, but what is staged are new keys. A restore never revives the backup's.
+ * - INTERNAL_SECRETS never come from the backup either. They stay, or are created if they are lost. So is the
+ *   STORAGE_API_SECRET, unless the backup has it.
  */
 
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { ignoreMissing } from '../../../platform/files/file-errors.ts';
+import { createPairSecrets } from '../../../platform/settings/secrets.ts';
 import { tryParseJson } from '../../../platform/text/json-depth.ts';
 import { createKeySet } from '../../../services/keysigner/key-set.ts';
 import { isReadOnly } from '../../data-folder/ownership.ts';
 import { unstage } from '../../data-folder/replacing.ts';
 import { ALLOWED_USERS_FILE } from '../../external-accounts/external-accounts-files.ts';
 import { USER_NOTES_FILE } from '../../users/notes.ts';
-import { KEYRING, NODE_SECRETS_FILE, readText, SIGNING_KEYS, writeJson } from '../contents/secret-files.ts';
+import {
+  INTERNAL_SECRETS,
+  KEYRING,
+  NODE_SECRETS_FILE,
+  readText,
+  SIGNING_KEYS,
+  STORAGE_API_SECRET,
+  writeJson,
+} from '../contents/secret-files.ts';
 import { type NodeSecretsOptions, stageNodeSecrets } from './node-secrets.ts';
 
 interface SecretsOptions extends NodeSecretsOptions {
@@ -45,7 +56,11 @@ export async function stageSecrets(options: SecretsOptions): Promise<StagedSecre
   for (const name of SIGNING_KEYS) await writeJson(join(staging, name), await createKeySet(Date.now()));
   if (keepsKeyring) unstage(staging, KEYRING);
   const nodeSecrets = await stageNodeSecrets(options);
+  // Backups of 0.10.0 and earlier have these.
+  for (const name of INTERNAL_SECRETS) unstage(staging, name);
   const readOnlyFiles = await unstageKeptFiles(options);
+  const lostSecrets = keepsFolderFiles ? await listFilesFromBackup(staging) : [];
+  await replaceLostPairSecrets(options);
 
   const warnings: string[] = [];
   if (nodeSecrets.kind === 'created')
@@ -53,10 +68,18 @@ export async function stageSecrets(options: SecretsOptions): Promise<StagedSecre
   if (nodeSecrets.kind === 'kept-read-only') warnings.push(readOnlyWarning(NODE_SECRETS_FILE));
   warnings.push(...readOnlyFiles.map(readOnlyWarning));
   return {
-    lostSecrets: keepsFolderFiles ? await listFilesFromBackup(staging) : [],
+    lostSecrets,
     oldNodeSecrets: nodeSecrets.kind === 'restored' ? nodeSecrets.urlsToRotate : [],
     warnings,
   };
+}
+
+/** The next start would create a missing file by itself, but would refuse a damaged one. */
+async function replaceLostPairSecrets({ staging, folder }: SecretsOptions): Promise<void> {
+  for (const name of [...INTERNAL_SECRETS, STORAGE_API_SECRET]) {
+    if (existsSync(join(staging, name)) || (await isIntact(folder, name))) continue;
+    await writeJson(join(staging, name), createPairSecrets(basename(name, '.json')));
+  }
 }
 
 /** @returns the files that stay only because they are read-only */

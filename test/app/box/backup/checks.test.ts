@@ -97,7 +97,6 @@ test.each<[string, () => unknown, RegExp]>([
   ['a keyring on a missing volume', () => linkToMissingVolume(KEYRING), /sealing-keyring\.json.* is missing/],
   ['no node secrets', () => rm(at(SIGNING)), /token-signing\.json is missing/],
   ['damaged node secrets', () => writeFile(at(SIGNING), '{'), /token-signing\.json is damaged/],
-  ['a truncated secret', () => writeFile(at('secrets/webhead-dbwriter.json'), '{'), /dbwriter\.json is damaged/],
   [
     'a damaged certificate',
     () => mkdir(at('https'), { recursive: true }).then(() => writeFile(at('https/certificate.pem'), 'x')),
@@ -112,6 +111,7 @@ test.each<[string, () => unknown, RegExp]>([
 });
 
 test.each<[string, () => unknown, RegExp]>([
+  ['a truncated secret', () => writeFile(at('secrets/webhead-dbwriter.json'), '{'), /dbwriter\.json is damaged/],
   ['damaged signing keys', () => writeFile(at('secrets/key-set.json'), '{'), /was written .*key-set\.json is damaged/],
   ['certificates on a missing volume', () => linkToMissingVolume('https'), /was written .*https cannot be read/],
 ])('a folder with %s is backed up with an error, but its archive would start', async (_what, damage, reason) => {
@@ -279,7 +279,7 @@ test.each([
     await create();
     yield Buffer.of(0);
   }
-  const options = { workFolder: folder.path, storageClass: undefined };
+  const options = { workFolder: folder.path, s3: undefined };
   await expect(writeArchive(archive(), parseDestination(file), options)).rejects.toThrow('will not be overwritten');
 });
 
@@ -288,3 +288,21 @@ test('a restore from a folder refuses an incomplete backup whose manifest does n
   await packUnchecked();
   await expect(command('restore', folder.path, '--data', box.folder)).rejects.toThrow('is incomplete');
 });
+
+test.each([
+  ['records.sqlite', 18],
+  ['records.sqlite', 47],
+  ['accounts.sqlite', 18],
+  ['accounts.sqlite', 47],
+])(
+  '%s with a flipped bit in byte %i of its header is not backed up, and a restore replaces it',
+  async (name, offset) => {
+    await backUp();
+    const content = await readFile(at(name));
+    content.writeUInt8(content.readUInt8(offset) ^ 8, offset);
+    await writeFile(at(name), content);
+    await expect(command('backup', `${file}.2`, '--data', box.folder)).rejects.toThrow(`${name} is damaged`);
+    await command('restore', file, '--data', box.folder);
+    expect(await command('backup', `${file}.2`, '--data', box.folder)).toMatchObject({ code: 0 });
+  },
+);

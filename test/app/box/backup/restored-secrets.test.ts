@@ -79,10 +79,11 @@ describe("a restore that keeps the folder's accounts", () => {
     await writeFile(join(box.folder, SIGNING), JSON.stringify(createSigningSecret()));
     expect(await restore()).toMatchObject({
       accounts: 'kept',
-      lostSecrets: ['secrets/operator-dbwriter.json', SIGNING],
+      lostSecrets: [SIGNING],
     });
     expect(await secret(SIGNING)).toBe(signing);
-    expect(await secret('secrets/operator-dbwriter.json')).toBe(operator);
+    expect(await secret('secrets/operator-dbwriter.json')).not.toBe(operator);
+    await startOnce();
     expect(await secret('secrets/smtp-login.json')).toBe('{"username":"new"}');
     expect(await secret('secrets/added since.txt')).toBe('by the operator');
   });
