@@ -65,9 +65,10 @@ export async function findUser(name: string, backup: Database | UserList, presen
 async function findUid(address: string, backup: Database | undefined, present: Database): Promise<string> {
   const now = await findAccount(present, address);
   const then = backup && (await findAccount(backup, address));
-  if (backup && then && now && then !== now && (await readState(backup, now)).account !== undefined)
+  const exists = async (database: Database, uid: string) => (await readState(database, uid)).account !== undefined;
+  if (backup && then && now && then !== now && ((await exists(backup, now)) || (await exists(present, then))))
     throw refusal(
-      `two accounts of the backup have had ${address}. Pass --user ${then} for the one that had it then, or --user ${now} for the one that has it now`,
+      `two accounts have had ${address}. Pass --user ${then} for the one that had it then, or --user ${now} for the one that has it now`,
     );
   const uid = then ?? now;
   if (uid !== undefined) return uid;
