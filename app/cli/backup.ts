@@ -51,7 +51,7 @@ typesStayOff, historyKept and historyLost.`;
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
-      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. Newer saved passwords and the password history stay. A rescued copy of a database is installed unchanged.',
+      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed. Newer saved passwords and the password history stay.',
     )
     .argument(
       '<file>',
@@ -91,7 +91,7 @@ export function restoreCommand(): Command {
     .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
     .option(
       '--yes',
-      "ask nothing; without a terminal, needed to replace another server's users, or what --user has now",
+      "ask nothing; without a terminal, needed to replace another server's users, or one user's present data",
     )
     .addOption(jsonOption())
     .addHelpText('after', PLAN_HELP)

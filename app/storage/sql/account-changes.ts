@@ -3,8 +3,8 @@
  * Triggers maintain it, whichever program writes. It is no migration, because the previous release would refuse the file.
  */
 
-import { sql } from 'kysely';
-import type { Database } from './schema.ts';
+import { sql, type Transaction } from 'kysely';
+import type { Database, Tables } from './schema.ts';
 
 /**
  * An account has one row, whose number rises with each change. Numbers follow the clock in ms, so that a database that
@@ -23,16 +23,30 @@ const TRIGGERS = {
     DELETE FROM accountChanges WHERE uid = old.uid AND number < (SELECT max(number) FROM accountChanges); END`,
 };
 
+/** Estimates the number of the latest change in a database that lacks the table. A generation is a password's time. */
+export const SELECT_LAST_UNNOTED_CHANGE = `SELECT max(at) AS number FROM (
+  SELECT max(generation, ifnull(deadAt, 0)) AS at FROM accounts UNION ALL SELECT at FROM events WHERE kind <> 'login')`;
+/** The uid of the row that stands for all changes from before the table. */
+export const UNNOTED = '';
+
 /** Creates the table and its triggers, unless they exist. */
 export async function startNotingChanges(database: Database): Promise<void> {
   await sql.raw(TABLE).execute(database);
+  if ((await database.selectFrom('accountChanges').select('number').limit(1).executeTakeFirst()) === undefined)
+    await sql`INSERT INTO accountChanges SELECT number, ${UNNOTED} FROM (${sql.raw(SELECT_LAST_UNNOTED_CHANGE)})
+      WHERE number IS NOT NULL`.execute(database);
   for (const [name, definition] of Object.entries(TRIGGERS))
     await sql.raw(`CREATE TRIGGER IF NOT EXISTS ${name} ${definition}`).execute(database);
 }
 
-/** Runs writes that are nobody's change of an account, such as those of a restore. Call this in a transaction. */
-export async function withoutNotingChanges(transaction: Database, write: () => Promise<void>): Promise<void> {
-  for (const name of Object.keys(TRIGGERS)) await sql.raw(`DROP TRIGGER IF EXISTS ${name}`).execute(transaction);
-  await write();
-  await startNotingChanges(transaction);
+/** Runs a transaction whose writes are nobody's change of an account, such as those of a restore. */
+export function withoutNotingChanges(
+  database: Database,
+  write: (transaction: Transaction<Tables>) => Promise<void>,
+): Promise<void> {
+  return database.transaction().execute(async (transaction) => {
+    for (const name of Object.keys(TRIGGERS)) await sql.raw(`DROP TRIGGER IF EXISTS ${name}`).execute(transaction);
+    await write(transaction);
+    await startNotingChanges(transaction);
+  });
 }

@@ -29,11 +29,13 @@ export async function makeRecordedBox() {
     checkFolder: async () => undefined,
     formatCommand: (...parameters: readonly string[]) => ['picl-idp', ...parameters].join(' '),
   };
+  const readPosition = () => ({ lastChange: readLastChange(data), lastSyncWrite: readLastSyncWrite(data) });
   const makeRecorder = (options: Partial<RecorderOptions> = {}) =>
     createRecorder({
       ...startCheck,
       hasAccounts: true,
-      hasRecords: true,
+      hasSyncData: true,
+      startPosition: readPosition(),
       checkDatabases: () => undefined,
       newestBackup: () => undefined,
       backUpNow: () => undefined,
@@ -71,8 +73,7 @@ export async function makeRecordedBox() {
     write,
     signIn,
     backUp,
-    checkStart: () =>
-      refuseEarlierFolder(startCheck, { lastChange: readLastChange(data), lastSyncWrite: readLastSyncWrite(data) }),
+    checkStart: () => refuseEarlierFolder(startCheck, readPosition()),
     /** Brings the record up to date, and makes a backup if the recorder asks for one. @returns that backup */
     record: async () => {
       let needsBackup = false;

@@ -12,10 +12,9 @@ import { withoutNotingChanges } from '../../../storage/sql/account-changes.ts';
 import { revokeTokens, softDeleteAccount } from '../../../storage/sql/account-operations.ts';
 import { credentialOperationsIn } from '../../../storage/sql/assignments/user-operations.ts';
 import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
-import { openSqlite } from '../../../storage/sql/dialect/sqlite.ts';
-import { migrateToLatest } from '../../../storage/sql/migrate.ts';
 import type { Tables } from '../../../storage/sql/schema.ts';
 import { ACCOUNTS_FILE, realPathOf } from '../../data-folder/layout.ts';
+import { withSqlite } from '../contents/accounts.ts';
 import { KEYRING, readSecretFile, writeJson } from '../contents/secret-files.ts';
 import { type AccountChange, changeFileName, KEYRING_FILE } from './change-record.ts';
 
@@ -71,8 +70,7 @@ async function stageRecordedKeys(
 /** Replaces or deletes each changed account, and revokes its sessions, because the change may have been a sign-out. */
 async function replaceAccounts(staging: string, { record, changes }: ChangesToApply): Promise<void> {
   const now = Date.now();
-  const connection = openSqlite({ file: realPathOf(join(staging, ACCOUNTS_FILE)), readOnly: false });
-  const apply = async (transaction: Transaction<Tables>) => {
+  const apply = async (connection: SqlConnection, transaction: Transaction<Tables>) => {
     // An account may have taken another's address, so all addresses are freed first.
     for (const { uid } of changes)
       await transaction.updateTable('accounts').set({ normalizedEmail: null }).where('uid', '=', uid).execute();
@@ -82,14 +80,9 @@ async function replaceAccounts(staging: string, { record, changes }: ChangesToAp
         throw unusableChange(record, change.uid, "gives it another account's address");
       });
   };
-  try {
-    await migrateToLatest(connection.database);
-    await connection.database
-      .transaction()
-      .execute((transaction) => withoutNotingChanges(transaction, () => apply(transaction)));
-  } finally {
-    await connection.close();
-  }
+  await withSqlite(realPathOf(join(staging, ACCOUNTS_FILE)), (connection) =>
+    withoutNotingChanges(connection.database, (transaction) => apply(connection, transaction)),
+  );
 }
 
 async function applyChange(

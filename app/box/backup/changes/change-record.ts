@@ -4,12 +4,12 @@
  * that other programs can copy the record at any time.
  */
 
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { type FileHandle, mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { writeFileAtomically } from '../../../platform/files/atomic-file.ts';
 import { ignoreMissing } from '../../../platform/files/file-errors.ts';
-import { chownFromRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
+import { chownFromRoot, isRoot, ownerOfFolder } from '../../../platform/files/file-owner.ts';
 import { tryParseJson } from '../../../platform/text/json-depth.ts';
 import type { AccountRow } from '../../../storage/sql/schema.ts';
 
@@ -53,13 +53,19 @@ const stateSchema = z.object({
   lastChange: z.int(),
   /** The latest Sync timestamp. */
   lastSyncWrite: z.int(),
-  /** The changes up to this number were removed, because every archive of the folder had them. */
-  prunedUpTo: z.int(),
-  /** The ids of the restores after which the server has run, oldest first. See going-back.ts. */
-  acceptances: z.array(z.string()).readonly(),
-  /** The ids of the server's archives that the latest of those restores has left behind. */
+  /** The record has every change above this number. Older ones are in all of the folder's archives, or were not noted. */
+  completeAfter: z.int(),
+  /** The ids of the restores after which the server has run, oldest first. */
+  restores: z.array(z.string()).readonly(),
+  /** The ids of the server's archives that hold something which the latest restore has undone. */
   abandonedBackups: z.array(z.string()).readonly(),
   serverUrl: z.string().optional(),
+  /** Identifies the process that wrote this. */
+  runId: z.string(),
+  /** In ms since the epoch. */
+  updatedAt: z.int(),
+  /** Set if a server started on a folder that had gone back in time, because it could not read this record yet. */
+  missed: z.object({ sign: z.string(), lastChange: z.int().optional() }).optional(),
 });
 export type RecordState = Readonly<z.infer<typeof stateSchema>>;
 
@@ -79,7 +85,7 @@ export async function readState(record: string): Promise<RecordState | undefined
 
 interface RecordedChanges {
   readonly changes: readonly AccountChange[];
-  /** The uids whose files are damaged. */
+  /** The uids whose files are damaged or unreadable. */
   readonly damaged: readonly string[];
 }
 
@@ -89,7 +95,8 @@ export async function readChanges(record: string): Promise<RecordedChanges> {
   for (const name of await readdir(record)) {
     const uid = CHANGE_FILE.exec(name)?.[1];
     if (uid === undefined) continue;
-    const change = changeSchema.safeParse(tryParseJson(await readFile(join(record, name), 'utf8'))).data;
+    const text = await readFile(join(record, name), 'utf8').catch(() => '');
+    const change = changeSchema.safeParse(tryParseJson(text)).data;
     if (change?.uid === uid && (change.account?.uid ?? uid) === uid) changes.push(change);
     else damaged.push(uid);
   }
@@ -105,16 +112,16 @@ export async function hasRecordedAccounts(backupFolder: string, serverId: string
 
 /** Does not create the backup folder, whose disk may not be mounted. */
 export async function createRecord(record: string): Promise<void> {
-  try {
-    await mkdir(record, { mode: 0o700 });
-    chownFromRoot(record, ownerOfFolder(dirname(record)));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-  }
+  if ((await stat(record).catch(ignoreMissing)) !== undefined) return;
+  await mkdir(record, { mode: 0o700 });
+  chownFromRoot(record, ownerOfFolder(dirname(record)));
 }
 
-export async function writeRecordFile(record: string, name: string, value: unknown): Promise<void> {
-  const file = join(record, name);
-  await writeFileAtomically(file, JSON.stringify(value), { mode: 0o600, isOnlyWriter: true });
-  chownFromRoot(file, ownerOfFolder(record));
+/** No call in it is synchronous, because the disk may hang. */
+export function writeRecordFile(record: string, name: string, value: unknown): Promise<void> {
+  const setAccess = async (file: FileHandle) => {
+    const { uid, gid } = await stat(record);
+    if (isRoot() && (await file.stat()).uid !== uid) await file.chown(uid, gid);
+  };
+  return writeFileAtomically(join(record, name), JSON.stringify(value), { mode: 0o600, isOnlyWriter: true, setAccess });
 }

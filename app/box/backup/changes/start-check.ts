@@ -4,7 +4,8 @@ import { DataFolderInvalid } from '../../data-folder/data-folder.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';
 import { hasRecordedAccounts } from './change-record.ts';
 import type { DataPosition } from './data-position.ts';
-import { findSignOfGoingBack, readAcceptance } from './going-back.ts';
+import { findSignOfGoingBack } from './going-back.ts';
+import { readRestoreId } from './restore-id.ts';
 
 const MANUAL = 'See "If the server does not start" in docs/self-hosting/backups.md, also for containers.';
 
@@ -26,6 +27,7 @@ export async function refuseEarlierFolder(check: StartCheck, position: DataPosit
     `${dataFolder} has gone back in time, as after the return to a snapshot: ${backupFolder} has ${sign}. If the right folder is not mounted, mount it. Otherwise, run one of these commands. Both apply the recorded account changes, and make devices upload their data again.
   To restore the newest backup: ${formatCommand('restore', backupFolder)}
   To accept this folder:        ${formatCommand('restore', backupFolder, '--accept')}
+If a copy of this server has used that backup folder, instead move its subfolder picl-idp-*-changes and the copy's backups away.
 ${MANUAL}`,
   );
 }
@@ -36,7 +38,7 @@ ${MANUAL}`,
  */
 export async function refuseEmptyFolder(check: StartCheck): Promise<void> {
   const { dataFolder, backupFolder, formatCommand } = check;
-  if ((await readAcceptance(dataFolder)) !== '') return;
+  if ((await readRestoreId(dataFolder)) !== '') return;
   if ((await ifReadable(check, () => hasOtherUsers(dataFolder, backupFolder))) !== true) return;
   throw new DataFolderInvalid(
     `${dataFolder} has no users, but ${backupFolder} has backups with users. If the data's disk is not mounted, mount it. Otherwise, run one of these commands.

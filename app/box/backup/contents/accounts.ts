@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import type { SealingKeyring } from '../../../domain/accounts/sealing.ts';
 import { checkDecryption } from '../../../services/dbwriter/decryption-check.ts';
 import { withoutNotingChanges } from '../../../storage/sql/account-changes.ts';
+import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
 import { openSqlite } from '../../../storage/sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../../storage/sql/migrate.ts';
 import { accountsGaps } from '../../../storage/sqlite/completeness.ts';
@@ -83,21 +84,29 @@ function readCreationTime(file: string): string {
  * @param now ms since the epoch
  * @throws MigrationRefused if a newer release wrote the database
  */
-export async function revokeAllCredentials(file: string, now: number): Promise<void> {
-  const { database, close } = openSqlite({ file, readOnly: false });
+export function revokeAllCredentials(file: string, now: number): Promise<void> {
+  return withSqlite(file, ({ database }) =>
+    withoutNotingChanges(database, async (transaction) => {
+      for (const table of ['sessions', 'oneTimeTokens'] as const)
+        await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
+      // Queued emails are deleted too, because they contain codes.
+      for (const table of ['devices', 'deviceCommands', 'mails'] as const)
+        await transaction.deleteFrom(table).execute();
+    }),
+  );
+}
+
+/** Opens a staged database of accounts, and migrates it. */
+export async function withSqlite<Value>(
+  file: string,
+  step: (connection: SqlConnection) => Promise<Value>,
+): Promise<Value> {
+  const connection = openSqlite({ file, readOnly: false });
   try {
-    await migrateToLatest(database);
-    await database.transaction().execute((transaction) =>
-      withoutNotingChanges(transaction, async () => {
-        for (const table of ['sessions', 'oneTimeTokens'] as const)
-          await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
-        // Queued emails are deleted too, because they contain codes.
-        for (const table of ['devices', 'deviceCommands', 'mails'] as const)
-          await transaction.deleteFrom(table).execute();
-      }),
-    );
+    await migrateToLatest(connection.database);
+    return await step(connection);
   } finally {
-    await close();
+    await connection.close();
   }
 }
 

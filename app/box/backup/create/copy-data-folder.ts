@@ -16,7 +16,7 @@ import { SIGN_UP_FILE } from '../../external-accounts/access-files.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../external-accounts/external-accounts-files.ts';
 import { LOCAL_STORAGE_FILE } from '../../node-secrets/local-storage.ts';
 import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from '../archive/manifest.ts';
-import { ACCEPTANCE_FILE } from '../changes/going-back.ts';
+import { RESTORE_ID_FILE } from '../changes/restore-id.ts';
 import { usesMysql, writeUserList } from '../contents/mysql.ts';
 import { BACKUP_HISTORY_FILE } from '../schedule/history.ts';
 import { createSecretFilter } from './live-secrets.ts';
@@ -36,7 +36,7 @@ const KNOWN_NAMES = [
   LOCAL_STORAGE_FILE,
   SIGN_UP_FILE,
   OLD_NODE_SECRETS_MARKER,
-  ACCEPTANCE_FILE,
+  RESTORE_ID_FILE,
   'logs',
   'ring',
   'mysql',

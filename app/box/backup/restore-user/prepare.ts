@@ -7,7 +7,7 @@ import { checkDecryption } from '../../../services/dbwriter/decryption-check.ts'
 import type { AccountRow, Database } from '../../../storage/sql/schema.ts';
 import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf } from '../../data-folder/layout.ts';
 import { isBackupRecorded } from '../archive/listing.ts';
-import { isUsableStore } from '../contents/accounts.ts';
+import { isUsableStore, withSqlite } from '../contents/accounts.ts';
 import { checkpointDatabase, copyWithLog, immutableUri } from '../contents/databases.ts';
 import { readFolderKeyring } from '../contents/keyrings.ts';
 import { usesMysql, withMysql } from '../contents/mysql.ts';
@@ -21,7 +21,7 @@ import { runTask } from '../tasks/run-task.ts';
 import { rebuildAccount } from './account.ts';
 import { type FoundUser, findUser, refusal } from './find-user.ts';
 import type { OneUserPlan, StoragePlan } from './report.ts';
-import { recordsPaths, removeDatabase, withSqlite } from './staged-files.ts';
+import { recordsPaths, removeDatabase } from './staged-files.ts';
 import { readStorageFacts, type StorageFacts } from './storage-facts.ts';
 import { EXTRACT_TASK } from './storages.ts';
 import { chooseUserCase, type StorageMove, type UserCase } from './user-case.ts';

@@ -13,9 +13,10 @@ import { ACCOUNTS_FILE, DATABASES, RECORDS_FILE, realPathOf } from '../../data-f
 import { replaceData, unstage } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
 import { checkFreeSpace } from '../archive/disk.ts';
-import { stageAcceptance } from '../changes/going-back.ts';
+import { stageRestoreId } from '../changes/restore-id.ts';
+import { withSqlite } from '../contents/accounts.ts';
 import { copyDatabase } from '../contents/inspect-database.ts';
-import { readServerId } from '../contents/server.ts';
+import { findChangeRecord, showsGoingBack } from '../restore/find-record.ts';
 import {
   announce,
   checkSpaceForMounted,
@@ -24,7 +25,6 @@ import {
   readDescription,
   type UnpackedBackup,
 } from '../restore/install.ts';
-import { findChangeRecord, showsGoingBack } from '../restore/later-changes.ts';
 import { createRestoreContext, lockAndRestore } from '../restore/restore.ts';
 import { describeBackup } from '../restore/restore-report.ts';
 import { runTask } from '../tasks/run-task.ts';
@@ -32,7 +32,7 @@ import { assignUids, writeAccount } from './account.ts';
 import { refusal } from './find-user.ts';
 import { describePlan, type Prepared, prepare } from './prepare.ts';
 import { accountWarnings, formatUserPlan, formatUserReport, type OneUserResult } from './report.ts';
-import { recordsPaths, removeDatabase, withSqlite } from './staged-files.ts';
+import { recordsPaths, removeDatabase } from './staged-files.ts';
 import { INSERT_TASK } from './storages.ts';
 
 interface UserOptions extends RestoreOptions {
@@ -54,8 +54,8 @@ async function installUser(name: string, unpacked: UnpackedBackup, context: Rest
   const { folder, dryRun = false } = context;
   const description = await readDescription(unpacked);
   announce(describeBackup(description), context);
-  if (await showsGoingBack(await findChangeRecord(unpacked.file, folder, await readServerId(folder)), folder))
-    throw refusal(`${folder} has gone back in time. Start the server, which says how to repair that first`);
+  if (await showsGoingBack(await findChangeRecord({ ...description, folder }), folder))
+    throw refusal(`${folder} has gone back in time: first restore from the backup folder, with or without --accept`);
   const prepared = await prepare(name, unpacked, context);
   const plan = describePlan(prepared, context);
   announce(formatUserPlan(plan), context);
@@ -72,7 +72,7 @@ async function installUser(name: string, unpacked: UnpackedBackup, context: Rest
   await stageRecords(prepared, await stageAccounts(prepared, staging), staging, context);
   await checkSpaceForMounted(folder, staging);
   // The change record has the account's row, but not its Sync uids.
-  await stageAcceptance(staging, { outdatesBackups: prepared.accountRow !== undefined });
+  await stageRestoreId(staging, { abandonsBackups: true });
   const replaced = replaceData(folder, staging);
   const startRefusal = adviseOnCopies(folder).refusal;
   if (startRefusal !== undefined) warnings.push(startRefusal);

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { PASSWORD_ADVICE_FOR_OPERATORS } from '../../../platform/firefox/password-advice.ts';
+import { confirmOrRefuse } from '../../../platform/terminal/ask.ts';
 import type { Output } from '../../../platform/terminal/output.ts';
 import { toSyncTime } from '../../../services/syncstorage/times.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../data-folder/layout.ts';
@@ -13,22 +14,25 @@ import { explainUnreadable } from '../archive/streams.ts';
 import { applyChanges } from '../changes/apply-changes.ts';
 import { formatChanges, type ListedChange, listChanges } from '../changes/change-list.ts';
 import { changeRecordPath } from '../changes/change-record.ts';
-import { stageAcceptance } from '../changes/going-back.ts';
+import { stageRestoreId } from '../changes/restore-id.ts';
 import { hasOtherUsers } from '../changes/start-check.ts';
 import { isUsableStore } from '../contents/accounts.ts';
 import { usesMysql } from '../contents/mysql.ts';
 import { countUsers, readServerId } from '../contents/server.ts';
 import { withCleanup } from '../contents/work-folders.ts';
+import { stageNewSigningSecrets, stagePresentAccounts } from './earlier-folder.ts';
+import { readLaterChanges, showsGoingBack } from './find-record.ts';
 import { withLockedFolder } from './folder-lock.ts';
 import { stageHistory } from './history.ts';
 import { checkpointDatabases, checkSpaceForMounted } from './install.ts';
-import { readLaterChanges, showsGoingBack, stageNewSigningSecrets, stagePresentAccounts } from './later-changes.ts';
 import { renewAllSyncIds } from './records.ts';
 import { describeReplaced, formatDryRun } from './restore-report.ts';
+import { INCOMPLETE_RECORD } from './sqlite-accounts.ts';
 
 interface AcceptOptions {
   readonly data: string;
   readonly json: boolean;
+  readonly yes?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -48,11 +52,15 @@ export async function acceptFolder(path: string, options: AcceptOptions, output:
     const staging = startStaging(folder);
     const accepted = await stage(folder, backupFolder, staging);
     if (dryRun) return { ...accepted, replaced: [] };
+    if (accepted.warnings.includes(INCOMPLETE_RECORD) && options.yes !== true) {
+      const question = `The recorded changes do not reach back to ${folder}, so replaced passwords and deleted accounts can work again. A restore, without --accept, avoids that. Accept it anyway?`;
+      await confirmOrRefuse(question, 'nothing was changed');
+    }
     await checkSpaceForMounted(folder, staging);
     // This precedes the commit, because repeating it after a crash does no harm.
     const records = join(folder, RECORDS_FILE);
     if (accepted.state === 'gone-back' && existsSync(records)) renewAllSyncIds(records, toSyncTime(Date.now()));
-    await stageAcceptance(staging);
+    await stageRestoreId(staging);
     return { ...accepted, replaced: replaceData(folder, staging) };
   };
   const { state, changes, warnings, replaced } = await withLockedFolder({ folder, dryRun }, () =>
@@ -98,7 +106,8 @@ async function stage(folder: string, backupFolder: string, staging: string): Pro
   await stageNewSigningSecrets(folder, staging);
   if (!hasAccounts) return { state: 'gone-back', changes: [], warnings: [] };
   const later = await readLaterChanges(record, folder, true);
-  const warnings = await stagePresentAccounts(folder, staging, record);
+  const warnings = [...(await stagePresentAccounts(staging, folder, later))];
+  if (!later.areComplete) warnings.push(INCOMPLETE_RECORD);
   await applyChanges(staging, folder, later);
   return { state: 'gone-back', changes: listChanges(folder, later.changes, true), warnings };
 }

@@ -15,7 +15,7 @@ import { isUsableStore } from '../contents/accounts.ts';
 import { checkpointDatabase, hasLog } from '../contents/databases.ts';
 import { countUsers, isSameServer, readServerId, readServerUrl } from '../contents/server.ts';
 import type { Progress } from '../tasks/run-task.ts';
-import { findChangeRecord, showsGoingBack } from './later-changes.ts';
+import { findChangeRecord, showsGoingBack } from './find-record.ts';
 import { findRevertedAddresses, judgePeople, type UserIndexes } from './people.ts';
 import { formatPlan, type Plan, type PlanSummary, summarizePlan } from './plan-report.ts';
 import { type PresentRecords, withPresentRecords } from './present-records.ts';
@@ -77,7 +77,7 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   await checkpointDatabases(folder, dryRun);
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isAnotherServer = !isFolderNewer && !(await isSameServer(folder, staging));
-  const record = await findChangeRecord(unpacked.file, folder, description.serverId);
+  const record = await findChangeRecord({ ...description, folder, isNeeded: context.choosesArchive });
   const hasGoneBack = isFolderNewer && (await showsGoingBack(record, folder));
 
   // 2. Reduce the staged files to those that must be installed, print the plan, and ask the operator where needed.

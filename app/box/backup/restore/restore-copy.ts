@@ -32,8 +32,8 @@ import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../da
 import { discardStaging, newReplacedFolderName, replaceData, startStaging } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
 import { checkFreeSpace, explainFullDisk } from '../archive/disk.ts';
-import { stageAcceptance } from '../changes/going-back.ts';
-import { decryptAccounts } from '../contents/accounts.ts';
+import { stageRestoreId } from '../changes/restore-id.ts';
+import { decryptAccounts, isUsableStore } from '../contents/accounts.ts';
 import { hasLog, immutableUri } from '../contents/databases.ts';
 import {
   copyDatabase,
@@ -42,10 +42,13 @@ import {
   isOtherServersRecords,
 } from '../contents/inspect-database.ts';
 import { readFolderKeyring } from '../contents/keyrings.ts';
+import { usesMysql } from '../contents/mysql.ts';
 import { KEYRING } from '../contents/secret-files.ts';
+import { readServerId } from '../contents/server.ts';
 import { EMPTY_USER_INDEX, readFolderUserIndex } from '../contents/user-index.ts';
 import { withCleanup } from '../contents/work-folders.ts';
 import { type Progress, TaskEnded } from '../tasks/run-task.ts';
+import { findChangeRecord, readLaterChanges } from './find-record.ts';
 import { withLockedFolder } from './folder-lock.ts';
 import { checkSpaceForMounted } from './install.ts';
 import { erasePasswordHistory, hasPasswordHistory, readOffSwitches } from './password-history.ts';
@@ -231,7 +234,7 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
   if (!(await confirm('Move the present database aside, and install the copy?', consequence)))
     return { ...UNCHANGED, plan, revertedAddresses };
   await checkSpaceForMounted(folder, staging);
-  await stageAcceptance(staging);
+  if (await countsAsAccepted(choice)) await stageRestoreId(staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
   if (reported !== undefined) {
@@ -240,6 +243,14 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
   }
   const warning = 'Its password history was erased, because it could bring back versions that users have erased since.';
   return { setAside: null, replaced, plan, revertedAddresses, warning: isHistoryGone ? warning : undefined };
+}
+
+/** After the restore of only the Sync database, the next start must still notice accounts that have gone back in time. */
+async function countsAsAccepted({ folder, name, copy }: Choice): Promise<boolean> {
+  if (name === ACCOUNTS_FILE || usesMysql(folder)) return true;
+  const record = await findChangeRecord({ file: copy.file, folder, serverId: await readServerId(folder) });
+  if (record === undefined || !(await isUsableStore(join(folder, ACCOUNTS_FILE)))) return true;
+  return (await readLaterChanges(record, folder, false)).changes.length === 0;
 }
 
 async function compareAddresses(folder: string, staging: string): Promise<readonly RevertedAddress[]> {

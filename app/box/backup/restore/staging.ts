@@ -7,12 +7,12 @@ import { findServiceOwner, makeFolder } from '../../data-folder/ownership.ts';
 import { unstage } from '../../data-folder/replacing.ts';
 import { BACKUPS_FILE, isOfLocalAccounts, MANIFEST_FILE, USER_LIST_FILE } from '../archive/manifest.ts';
 import { type AccountChanges, NO_ACCOUNT_CHANGES } from '../changes/change-list.ts';
-import { stageAcceptance } from '../changes/going-back.ts';
+import { stageRestoreId } from '../changes/restore-id.ts';
 import { stageAllowList, stageUserNotes } from '../contents/allow-list.ts';
 import { matchCurrentAccounts, usesMysql } from '../contents/mysql.ts';
 import { readFolderUserIndex } from '../contents/user-index.ts';
+import { stageNewSigningSecrets } from './earlier-folder.ts';
 import { stageHistory } from './history.ts';
-import { stageNewSigningSecrets } from './later-changes.ts';
 import type { UserIndexes } from './people.ts';
 import type { AccountsStore } from './plan-report.ts';
 import { CASES, chooseCase, type StagedAccounts, type StagingOptions } from './restore-case.ts';
@@ -60,7 +60,7 @@ export async function prepareStaging(staging: string, options: StagingOptions): 
   if (!accounts.installsAccounts) unstage(staging, ACCOUNTS_FILE);
   if (keepsFolderFiles) unstage(staging, BACKUPS_FILE);
   await stageHistory({ staging, folder, isAnotherServer });
-  await stageAcceptance(staging);
+  await stageRestoreId(staging);
 
   // The backup of a box with external storage has no Sync records. The folder's records database is still replaced with
   // its other files, because those records belong to the old accounts.

@@ -16,7 +16,7 @@ import { readManifest } from '../archive/archive.ts';
 import { describeExposure } from '../archive/disk.ts';
 import { isBackupRecorded, listArchives } from '../archive/listing.ts';
 import type { BackupManifest } from '../archive/manifest.ts';
-import { readAcceptance } from '../changes/going-back.ts';
+import { readRestoreId } from '../changes/restore-id.ts';
 import type { ArchiveRequest } from './backup-process.ts';
 import { assertRoomForBackup, cancelOnLowSpace } from './free-space.ts';
 import { type BackupHistory, type HistoryChange, openHistory, updateHistory, type WrittenBackup } from './history.ts';
@@ -137,7 +137,7 @@ function manageFolder(options: BackupFolderOptions, initialHistory: BackupHistor
 
   const checkForForeignBackups = async () => {
     const isFound = await hasForeignBackups(folder, dataFolder);
-    if (isFound && (await readAcceptance(dataFolder)) === '')
+    if (isFound && (await readRestoreId(dataFolder)) === '')
       await saveHistory((current) => withForeignBackups(current, folder));
     return isFound;
   };

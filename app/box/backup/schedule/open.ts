@@ -9,7 +9,7 @@ import { ACCOUNTS_FILE, RECORDS_FILE, realPathOf } from '../../data-folder/layou
 import { type BoxConfig, isWithinFolder, storeKindOf } from '../../options/config.ts';
 import { makesBackups } from '../../options/mode.ts';
 import { operatorCommand } from '../../options/operator-command.ts';
-import { readLastChange, readLastSyncWrite } from '../changes/data-position.ts';
+import { readLastChange, readLastSyncWrite, unlessDamaged } from '../changes/data-position.ts';
 import { createRecorder, type Recorder } from '../changes/recorder.ts';
 import { refuseEarlierFolder, refuseEmptyFolder } from '../changes/start-check.ts';
 import { openBackupFolder } from './backup-folder.ts';
@@ -54,14 +54,16 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
     if (lost.length > 0) throw new Error(`${lost.join(', ')}: deleted or replaced while in use; see the server's log`);
   };
   const hasAccounts = storeKindOf(config) === 'sqlite';
+  const hasSyncData = config.BOX_STORAGE_NODE === undefined;
   const formatCommand: FormatCommand = (...parameters) => operatorCommand({ dataFolder, startedBy }, parameters);
   const checkFolder = isDefault ? defaultFolder.check : async () => undefined;
   const startCheck = { dataFolder, backupFolder: path, checkFolder, formatCommand };
+  const startPosition = {
+    lastChange: hasAccounts ? unlessDamaged(() => readLastChange(dataFolder)) : undefined,
+    lastSyncWrite: hasSyncData ? unlessDamaged(() => readLastSyncWrite(dataFolder)) : undefined,
+  };
   // This comes first, because a backup of such a folder would become the newest one.
-  await refuseEarlierFolder(startCheck, {
-    lastChange: hasAccounts ? readLastChange(dataFolder) : undefined,
-    lastSyncWrite: config.BOX_STORAGE_NODE === undefined ? readLastSyncWrite(dataFolder) : undefined,
-  });
+  await refuseEarlierFolder(startCheck, startPosition);
 
   const folder = await openBackupFolder({
     folder: path,
@@ -90,7 +92,8 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
   const recorder: Recorder = createRecorder({
     ...startCheck,
     hasAccounts,
-    hasRecords: config.BOX_STORAGE_NODE === undefined,
+    hasSyncData,
+    startPosition,
     checkDatabases: refuseLostDatabases,
     newestBackup: () => folder.history().backups.at(-1)?.name,
     backUpNow: scheduler.backUpNow,
@@ -100,6 +103,7 @@ export async function openBackups(context: BackupsContext): Promise<StartingSche
     ...scheduler,
     checkForForeignBackups: async () => {
       await scheduler.checkForForeignBackups();
+      // An operator who has dismissed the notice has said that the backups are another server's.
       if (folder.history().foreignBackups?.isDismissed !== true) await refuseEmptyFolder(startCheck);
     },
     startSchedule: () => {

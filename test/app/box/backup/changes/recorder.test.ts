@@ -100,7 +100,10 @@ test.each([nameOf(ANA), 'state.json', 'keyring.json'])('a start repairs a damage
   const intact = JSON.parse(readFileSync(file, 'utf8'));
   writeFileSync(file, '\0\0');
   await box.run();
-  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(intact);
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({
+    ...intact,
+    ...(name === 'state.json' && { runId: expect.any(String), updatedAt: expect.any(Number) }),
+  });
 });
 
 test('with the accounts in MySQL, the record has neither accounts nor keys', async () => {

@@ -1,6 +1,6 @@
 /** Tests what the change record does for a restore, and for a data folder that is empty or has gone back in time. */
 
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { refuseEmptyFolder } from '../../../../../app/box/backup/changes/start-check.ts';
@@ -52,7 +52,7 @@ describe('after a lost data folder', () => {
     expect(box.accounts()).toEqual(current);
     expect(box.sessions()).toEqual([]);
     expect(accountChanges).toEqual({ outcome: 'applied', changes: CHANGES });
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual([expect.stringContaining('last recorded at 20')]);
     expect(plan.groups.deletedAccount).toEqual({ count: 1, users: ['user2@example.org'] });
     expect(box.rows('SELECT uid FROM users WHERE replaced_at IS NOT NULL')).toEqual([{ uid: BEN }]);
     await box.run();
@@ -127,6 +127,38 @@ describe('after a lost data folder', () => {
     }
   });
 
+  test('the newest record counts, although the archive is from an off-site copy', async () => {
+    cpSync(box.backups, `${box.backups}-off-site`, { recursive: true });
+    const current = await changeAccounts();
+    renameSync(box.backups, `${box.folder}-backups`);
+    box.lose();
+    await box.restore(`${box.backups}-off-site`);
+    expect(box.accounts()).toEqual(current);
+  });
+
+  test('skipped changes do not return from an off-site copy that never deletes a file', async () => {
+    const mirror = () => cpSync(box.backups, `${box.backups}-off-site`, { recursive: true });
+    const earlier = box.accounts();
+    await changeAccounts();
+    mirror();
+    box.lose();
+    await box.restore(archive);
+    await box.run();
+    mirror();
+    box.lose();
+    await box.restore(`${box.backups}-off-site`);
+    expect(box.accounts()).toEqual(earlier);
+  });
+
+  test('a record that cannot be read does not stop the restore of a named archive', async () => {
+    const state = join(box.recordPath(), 'state.json');
+    rmSync(state);
+    mkdirSync(state);
+    box.lose();
+    await expect(box.restore(box.backups)).rejects.toThrow('EISDIR');
+    expect((await box.restore(archive)).warnings).toEqual([WENT_BACK]);
+  });
+
   test('without a record, the warning stays, and --apply-changes fails', async () => {
     rmSync(box.recordPath(), { recursive: true });
     box.lose();
@@ -145,7 +177,7 @@ describe('after a lost data folder', () => {
     renameSync(`${archive}.away`, archive);
     box.lose();
     const { warnings } = await box.restore(archive, '--apply-changes');
-    expect(warnings).toEqual([expect.stringContaining('do not cover the whole time')]);
+    expect(warnings).toEqual([expect.stringContaining('do not reach back far enough')]);
   });
 
   test.each([
@@ -248,6 +280,87 @@ describe('a data folder that has gone back in time', () => {
     expect(box.sessions()).toEqual([]);
   });
 
+  test('a record that is mounted late is kept, and stops the next start despite newer writes', async () => {
+    const goBack = box.snapshot();
+    const current = await changeAccounts();
+    goBack();
+    const recorder = box.makeRecorder();
+    box.signOut(carasSession);
+    box.write(CARA, 'tabs', 'a', 'newer');
+    box.write(CARA, 'tabs', 'b', 'newer');
+    await recorder.flush();
+    expect(recorder.failure()).toMatchObject({ error: { message: expect.stringContaining('has gone back in time') } });
+    await expect(box.checkStart()).rejects.toThrow('has a later change of an account');
+    await box.restore(box.backups, '--accept');
+    expect(box.accounts()).toEqual(current);
+    await box.run();
+  });
+
+  test('accepting a folder that is older than the record needs --yes, and revokes every session', async () => {
+    const goBack = box.snapshot();
+    await changeAccounts();
+    await box.backUp();
+    rmSync(archive);
+    await box.run();
+    goBack();
+    await expect(box.restore(box.backups, '--accept')).rejects.toThrow('do not reach back');
+    await box.restore(box.backups, '--accept', '--yes');
+    expect(box.sessions()).toEqual([]);
+  });
+
+  test('a named archive that skips a sign-out still revokes that session', async () => {
+    const goBack = box.snapshot();
+    box.signOut(carasSession);
+    await box.run();
+    goBack();
+    expect((await box.restore(archive)).warnings).toContainEqual(WENT_BACK);
+    expect(box.sessions()).toEqual([]);
+  });
+
+  test('the restore of only a Sync database does not accept its accounts', async () => {
+    const [replaced] = (await box.restore(box.backups)).allReplaced;
+    await box.run();
+    const goBack = box.snapshot();
+    await changeAccounts();
+    goBack();
+    renameSync(box.backups, `${box.folder}-backups`);
+    await box.restore(join(replaced, 'records.sqlite'));
+    renameSync(`${box.folder}-backups`, box.backups);
+    await expect(box.checkStart()).rejects.toThrow('has a later change of an account');
+  });
+
+  test('accepting the original after a trial restore brings back no earlier password or deleted account', async () => {
+    const current = await changeAccounts();
+    const returnToOriginal = box.snapshot();
+    box.lose();
+    await box.restore(archive);
+    for (const user of [ANA, BEN]) box.signOut(await box.signIn(user));
+    await box.run();
+    returnToOriginal();
+    await box.restore(box.backups, '--accept');
+    expect(box.accounts()).toEqual(current);
+  });
+
+  test('a snapshot that 0.10.0 has changed since is not older than the record', async () => {
+    const goBack = box.snapshot();
+    await box.changePassword(ANA);
+    await box.run();
+    goBack();
+    for (const { name } of box.rows("SELECT name FROM sqlite_schema WHERE type = 'trigger'"))
+      box.rows(`DROP TRIGGER ${name}`);
+    box.rows('DROP TABLE accountChanges');
+    await expect(box.checkStart()).rejects.toThrow('has a later change of an account');
+    box.rows(`UPDATE accounts SET deadAt = ${Date.now()}, normalizedEmail = NULL WHERE uid = '${accountOf(ANA).uid}'`);
+    const current = box.accounts();
+    await box.checkStart();
+    await box.withAccounts((store) => store.ping());
+    await box.record();
+    await box.backUp();
+    box.lose();
+    await box.restore(box.backups);
+    expect(box.accounts()).toEqual(current);
+  });
+
   test("--user refuses it, because that would skip the other users' changes", async () => {
     const goBack = box.snapshot();
     await changeAccounts();
@@ -278,12 +391,32 @@ test('an account that --user has taken back survives the loss of the data folder
   expect(box.accounts()).toHaveLength(3);
 });
 
+const setUrl = (accountsUrl: string) =>
+  writeFileSync(
+    join(box.folder, 'operators.json'),
+    JSON.stringify({ accountsUrl, dbwriterUrl: '', operatorSecret: '', signingSecret: '' }),
+  );
+
+test('a running server takes its record back from a clone with another URL', async () => {
+  setUrl('https://original.example');
+  const current = await changeAccounts();
+  const original = box.makeRecorder();
+  await original.flush();
+  const returnToOriginal = box.snapshot();
+  setUrl('https://clone.example');
+  await box.deleteAccount(CARA);
+  await box.run();
+
+  returnToOriginal();
+  original.start();
+  await original.stop();
+  await box.run();
+  box.lose();
+  await box.restore(box.backups);
+  expect(box.accounts()).toEqual(current);
+});
+
 test('a restored copy with another URL does not stop the original, which takes its record back', async () => {
-  const setUrl = (accountsUrl: string) =>
-    writeFileSync(
-      join(box.folder, 'operators.json'),
-      JSON.stringify({ accountsUrl, dbwriterUrl: '', operatorSecret: '', signingSecret: '' }),
-    );
   setUrl('https://original.example');
   const current = await changeAccounts();
   const returnToOriginal = box.snapshot();
