@@ -30,7 +30,7 @@ import { type LaterChanges, readLaterChanges } from './find-record.ts';
 import { CASES, chooseCase, type RestoreCase, type StagedAccounts, type StagingOptions } from './restore-case.ts';
 
 const SECURITY_ROLLBACK =
-  'Later sign-ups and deletions of accounts are undone. Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. So did changed email addresses, whose old mailboxes can reset the password. Tell your users.';
+  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. So did changed email addresses, whose old mailboxes can reset the password. Later sign-ups and deletions are undone. Tell your users.';
 export const INCOMPLETE_RECORD =
   'The recorded account changes do not reach back far enough. A password, second factor or address that was replaced in the gap works again. Tell your users.';
 const RETIREMENT_ROLLBACK =
