@@ -17,6 +17,7 @@ import { readKeyring } from '../services/dbwriter/keyring.ts';
 import type { BoxCassandraPorts } from './cassandra/cluster.ts';
 import { checkData, checkSchemas, readFolderContents } from './data-folder/data-checks.ts';
 import { DataFolderInvalid, type OpenedDataFolder, openDataFolder } from './data-folder/data-folder.ts';
+import { dropStaleDates } from './data-folder/stale-dates.ts';
 import { readStorageHistory, type StorageHistory } from './data-folder/storage-history.ts';
 import { ensureStorageNodeSecret } from './data-folder/storage-node-secret.ts';
 import { bindFolderToAccounts } from './external-accounts/external-accounts.ts';
@@ -114,6 +115,7 @@ export async function prepareStart(config: BoxConfig, startedBy: string): Promis
   const isStoragePortTaken = portRequests.syncstorage !== undefined && !hasStoragePort;
   if (!hasStoragePort && config.BOX_PASSWORD_HISTORY_DAYS !== undefined)
     throw passwordHistoryNeedsStorage(isStoragePortTaken);
+  dropStaleDates(data.recordsFile, hasStoragePort);
   const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
   const storageNode = resolveStorageNode(effectiveConfig, ports.syncstorage);
   await ensureStorageNodeSecret(data, storageNode, { isBuiltIn: hasStoragePort, pastUrls: storageHistory.addresses });

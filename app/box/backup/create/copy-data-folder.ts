@@ -12,6 +12,7 @@ import { isPresent } from '../../data-folder/folder-secrets.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../data-folder/layout.ts';
 import { OPERATORS_FILE } from '../../data-folder/operators-file.ts';
 import { OLD_NODE_SECRETS_MARKER } from '../../data-folder/replacing.ts';
+import { STALE_DATES_MARKER } from '../../data-folder/stale-dates.ts';
 import { SIGN_UP_FILE } from '../../external-accounts/access-files.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../external-accounts/external-accounts-files.ts';
 import { LOCAL_STORAGE_FILE } from '../../node-secrets/local-storage.ts';
@@ -37,6 +38,7 @@ const KNOWN_NAMES = [
   SIGN_UP_FILE,
   OLD_NODE_SECRETS_MARKER,
   RESTORE_ID_FILE,
+  STALE_DATES_MARKER,
   'logs',
   'ring',
   'mysql',

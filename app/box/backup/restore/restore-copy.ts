@@ -31,6 +31,7 @@ import {
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../data-folder/ownership.ts';
 import { discardStaging, newReplacedFolderName, replaceData, startStaging } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
+import { markDatesStale } from '../../data-folder/stale-dates.ts';
 import { checkFreeSpace, explainFullDisk } from '../archive/disk.ts';
 import { stageRestoreId } from '../changes/restore-id.ts';
 import { decryptAccounts, isUsableStore } from '../contents/accounts.ts';
@@ -234,6 +235,7 @@ async function install(choice: Choice, options: StagingOptions, confirm: Confirm
   if (!(await confirm('Move the present database aside, and install the copy?', consequence)))
     return { ...UNCHANGED, plan, revertedAddresses };
   await checkSpaceForMounted(folder, staging);
+  markDatesStale(staging);
   if (await countsAsAccepted(choice)) await stageRestoreId(staging);
   const [replaced = null] = replaceData(folder, staging);
   // After a crash before this step, the copy is still reported, and either command is safe to repeat.
