@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { readText } from '../contents/secret-files.ts';
 import type { RecordState } from './change-record.ts';
 
-export const RESTORE_ID_FILE = 'restore-id';
+export const RESTORE_ID_FILE = 'last-restore';
 /** Ends the id of a restore after which no archive matches the data folder, even if the folder lists it. */
 export const ABANDONS_BACKUPS = '-abandons-backups';
 
