@@ -30,7 +30,7 @@ import { type LaterChanges, readLaterChanges } from './find-record.ts';
 import { CASES, chooseCase, type RestoreCase, type StagedAccounts, type StagingOptions } from './restore-case.ts';
 
 const SECURITY_ROLLBACK =
-  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. So did changed email addresses, whose old mailboxes can reset the password. Later sign-ups and deletions are undone. Tell your users.';
+  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Account passwords also went back: one that was replaced because it had leaked works again, and must be changed again. So did changed email addresses, whose old mailboxes can reset the password. Tell your users.';
 export const INCOMPLETE_RECORD =
   'The recorded account changes do not reach back far enough. A password, second factor or address that was replaced in the gap works again. Tell your users.';
 const RETIREMENT_ROLLBACK =
@@ -56,7 +56,7 @@ export async function stageSqliteAccounts(staging: string, options: StagingOptio
   const toApply = later?.areApplied && later.changes.length > 0 ? later : undefined;
 
   const installsAccounts = !keepsAccounts || hasGoneBack || toApply !== undefined;
-  const warnings = describeReplacement(restoreCase, folder);
+  const warnings = describeReplacement(restoreCase, folder, later);
   if (!keepsAccounts) await prepareBackupAccounts(stagedAccounts, options);
   else if (installsAccounts && later) warnings.push(...(await stagePresentAccounts(staging, folder, later)));
   if (installsAccounts) warnings.push(await describeRollback(later, options));
@@ -108,14 +108,17 @@ async function prepareBackupAccounts(stagedAccounts: string, { folder, manifest 
 }
 
 /** Explains why the folder's accounts were replaced. */
-function describeReplacement(restoreCase: RestoreCase, folder: string): string[] {
+function describeReplacement(restoreCase: RestoreCase, folder: string, later: LaterChanges | undefined): string[] {
   const reasons: Partial<Record<RestoreCase, string>> = {
     'unlisted-backup': `this backup is not listed in ${join(folder, BACKUPS_FILE)}`,
     'unusable-accounts': 'they were damaged, created from scratch, or changed by a newer release',
     'undecryptable-accounts': 'no keyring can decrypt all of them',
   };
   const reason = reasons[restoreCase];
-  return reason === undefined ? [] : [`The folder's accounts were replaced, because ${reason}.`];
+  const undone = later?.areApplied
+    ? ''
+    : ' Sign-ups, account password changes and deletions since the backup are undone.';
+  return reason === undefined ? [] : [`The folder's accounts were replaced, because ${reason}.${undone}`];
 }
 
 /** Says what comes back with accounts of an earlier time. */
