@@ -113,8 +113,8 @@ test(
   'an empty folder that is accepted starts without a notice',
   async () => {
     await startWithUsers();
-    await box.stop();
-    rmSync(dataFolder, { recursive: true, force: true });
+    await box.stop({ keepData: true });
+    rmSync(dataFolder, { recursive: true });
     await runAsPrinted((await refusal()).err, 'To start anew');
     await start();
     expect(await errnoOf(client().login(ANA))).toBe(UNKNOWN_ACCOUNT);
