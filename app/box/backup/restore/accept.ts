@@ -8,8 +8,7 @@ import type { Output } from '../../../platform/terminal/output.ts';
 import { toSyncTime } from '../../../services/syncstorage/times.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../data-folder/layout.ts';
 import { findServiceOwner, makeFolder } from '../../data-folder/ownership.ts';
-import { discardStaging, replaceData, startStaging } from '../../data-folder/replacing.ts';
-import { explainFullDisk } from '../archive/disk.ts';
+import { replaceData, startStaging } from '../../data-folder/replacing.ts';
 import { explainUnreadable } from '../archive/streams.ts';
 import { applyChanges } from '../changes/apply-changes.ts';
 import { formatChanges, type ListedChange, listChanges } from '../changes/change-list.ts';
@@ -19,10 +18,9 @@ import { hasOtherUsers } from '../changes/start-check.ts';
 import { isUsableStore } from '../contents/accounts.ts';
 import { usesMysql } from '../contents/mysql.ts';
 import { countUsers, readServerId } from '../contents/server.ts';
-import { withCleanup } from '../contents/work-folders.ts';
 import { stageNewSigningSecrets, stagePresentAccounts } from './earlier-folder.ts';
 import { readLaterChanges, showsGoingBack } from './find-record.ts';
-import { withLockedFolder } from './folder-lock.ts';
+import { withLockedStaging } from './folder-lock.ts';
 import { stageHistory } from './history.ts';
 import { checkpointDatabases, checkSpaceForMounted } from './install.ts';
 import { renewAllSyncIds } from './records.ts';
@@ -63,9 +61,7 @@ export async function acceptFolder(path: string, options: AcceptOptions, output:
     await stageRestoreId(staging);
     return { ...accepted, replaced: replaceData(folder, staging) };
   };
-  const { state, changes, warnings, replaced } = await withLockedFolder({ folder, dryRun }, () =>
-    withCleanup(() => discardStaging(folder), accept),
-  ).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
+  const { state, changes, warnings, replaced } = await withLockedStaging({ folder, dryRun }, accept);
 
   const accountChanges = { outcome: 'applied', changes } as const;
   if (options.json)

@@ -6,8 +6,10 @@ import { LockHeld, lockForWriting, readClosedNotice } from '../../../storage/sql
 import { ACCOUNTS_FILE, DATABASES, isLink, LOCKS, realPathOf, refuseBrokenLink } from '../../data-folder/layout.ts';
 import { findServiceOwner, makeFolder, setOwner } from '../../data-folder/ownership.ts';
 import { completeRestore, discardStaging, isRestoreInterrupted } from '../../data-folder/replacing.ts';
+import { explainFullDisk } from '../archive/disk.ts';
 import { PLAIN_FOLDERS } from '../archive/manifest.ts';
 import { checkpointDatabase, hasLog } from '../contents/databases.ts';
+import { withCleanup } from '../contents/work-folders.ts';
 
 interface LockOptions {
   readonly folder: string;
@@ -42,6 +44,14 @@ export async function withLockedFolder<Value>(
     unlock();
     if (isTemporary) for (const path of newFolders) rmdirSync(path);
   }
+}
+
+/** Runs a step that stages files under the lock, and then removes whatever it has not installed. */
+export function withLockedStaging<Value>(options: LockOptions, step: () => Promise<Value>): Promise<Value> {
+  const { folder } = options;
+  return withLockedFolder(options, () => withCleanup(() => discardStaging(folder), step)).catch((error: unknown) =>
+    Promise.reject(explainFullDisk(error, folder)),
+  );
 }
 
 /** A read-only connection leaves an empty write-ahead log and its index behind. Both are harmless if they must stay. */

@@ -29,10 +29,10 @@ import {
   SIDE_FILE_SUFFIXES,
 } from '../../data-folder/layout.ts';
 import { assertWritable, findServiceOwner, makeFolder, setOwner } from '../../data-folder/ownership.ts';
-import { discardStaging, newReplacedFolderName, replaceData, startStaging } from '../../data-folder/replacing.ts';
+import { newReplacedFolderName, replaceData, startStaging } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
 import { markDatesStale } from '../../data-folder/stale-dates.ts';
-import { checkFreeSpace, explainFullDisk } from '../archive/disk.ts';
+import { checkFreeSpace } from '../archive/disk.ts';
 import { stageRestoreId } from '../changes/restore-id.ts';
 import { decryptAccounts, isUsableStore } from '../contents/accounts.ts';
 import { hasLog, immutableUri } from '../contents/databases.ts';
@@ -47,10 +47,9 @@ import { usesMysql } from '../contents/mysql.ts';
 import { KEYRING } from '../contents/secret-files.ts';
 import { readServerId } from '../contents/server.ts';
 import { EMPTY_USER_INDEX, readFolderUserIndex } from '../contents/user-index.ts';
-import { withCleanup } from '../contents/work-folders.ts';
 import { type Progress, TaskEnded } from '../tasks/run-task.ts';
 import { findChangeRecord, readLaterChanges } from './find-record.ts';
-import { withLockedFolder } from './folder-lock.ts';
+import { withLockedStaging } from './folder-lock.ts';
 import { checkSpaceForMounted } from './install.ts';
 import { erasePasswordHistory, hasPasswordHistory, readOffSwitches } from './password-history.ts';
 import { findRevertedAddresses, judgePeople, type RevertedAddress } from './people.ts';
@@ -130,9 +129,7 @@ export async function restoreCopy(path: string, options: CopyOptions, output: Ou
       : await install(choice, stagingOptions, confirm);
     return { ...choice, ...outcome };
   };
-  const result = await withLockedFolder({ folder, dryRun }, () =>
-    withCleanup(() => discardStaging(folder), decide),
-  ).catch((error: unknown) => Promise.reject(explainFullDisk(error, folder)));
+  const result = await withLockedStaging({ folder, dryRun }, decide);
   const refusal = dryRun ? undefined : adviseOnCopies(folder).refusal;
   const warnings = [result.warning, refusal].filter((warning) => warning !== undefined);
   const { name, copy, present, setAside, replaced, plan = null, revertedAddresses = [] } = result;
