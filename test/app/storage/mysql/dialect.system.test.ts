@@ -201,14 +201,16 @@ describe('the schema', () => {
       .finally(() => run('drop database other'));
   }
 
-  test('has every column that SQLite has', async () => {
+  test('has every column that SQLite has, except the noted changes', async () => {
     const columnsOf = async (database: Database) =>
       (await database.introspection.getTables()).flatMap((table) =>
         table.columns.map(({ name }) => `${table.name}.${name}`),
       );
     const sqlite = openSqlite({ file: ':memory:', readOnly: false });
     await migrateToLatest(sqlite.database);
-    const expected = await columnsOf(sqlite.database).finally(sqlite.close);
+    const columns = await columnsOf(sqlite.database).finally(sqlite.close);
+    // Only SQLite accounts have their changes recorded in the backup folder.
+    const expected = columns.filter((column) => !column.startsWith('accountChanges.'));
     expect(await columnsOf(server().operator.database)).toEqual(expect.arrayContaining(expected));
   });
 
