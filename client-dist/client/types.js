@@ -1,2 +1,0 @@
-/** Parameter and result types of the client library. */
-export {};
