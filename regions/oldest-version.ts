@@ -1,0 +1,6 @@
+/** The oldest version from which an environment on AWS can upgrade, or to which it can roll back. */
+
+export const OLDEST_VERSION = '0.10.0';
+
+/** The commit of this repository that released `OLDEST_VERSION`. */
+export const OLDEST_VERSION_COMMIT = 'fb0b2c97';
