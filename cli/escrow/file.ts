@@ -5,7 +5,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { CompactEncrypt, compactDecrypt } from 'jose';
 import * as z from 'zod';
 import { writeSecretFile } from '../../app/platform/settings/secret-file.ts';
-import { parseUserJson } from '../../app/platform/settings/user-json.ts';
+import { decodeText, parseUserJson } from '../../app/platform/settings/user-json.ts';
 import { tryParseJson } from '../../app/platform/text/json-depth.ts';
 
 const HEADER = { alg: 'ECDH-ES+A256KW', enc: 'A256GCM' };
@@ -94,13 +94,11 @@ async function readJwe(path: string): Promise<string> {
 async function readCopiedText(path: string): Promise<string> {
   const { size } = await stat(path);
   if (size > FILE_BYTES_MAX) throw new Error(`${path}: got ${size} bytes, allowed: at most ${FILE_BYTES_MAX}`);
-  const bytes = await readFile(path);
-  let text: string;
-  try {
-    text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    throw new Error(`${path}: wrong encoding: save the file as UTF-8`);
-  }
+  const text = await readFile(path)
+    .then(decodeText)
+    .catch((cause: unknown) => {
+      throw new Error(`cannot read ${path}`, { cause });
+    });
   return text
     .replace(/\s/g, '')
     .replace(/[“”„«»]/g, '"')

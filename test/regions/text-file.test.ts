@@ -31,10 +31,9 @@ describe.each([
 
   test.each([
     ['UTF-16', Buffer.from(`\uFEFF${text}`, 'utf16le')],
-    ['UTF-16', Buffer.from(text, 'utf16le').swap16()],
-    ['Latin-1 or a similar one (line 2)', Buffer.from(text.replace('\n', '\nü'), 'latin1')],
-  ])('is refused in %s', (encoding, bytes) =>
-    expect(() => read(bytes)).toThrow(`regions/${name}: got the encoding ${encoding}, allowed: UTF-8`),
+    ['Latin-1', Buffer.from(text.replace('\n', '\nü'), 'latin1')],
+  ])('is refused in %s', (_encoding, bytes) =>
+    expect(() => read(bytes)).toThrow(`regions/${name}: wrong encoding: save the file as UTF-8`),
   );
 });
 

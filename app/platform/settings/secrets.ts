@@ -68,7 +68,7 @@ async function readSecretFile(path: string, { checksMode = true } = {}): Promise
   }
   if (size > SECRET_BYTES_MAX)
     throw new SecretUnavailable(`secret file ${path} is larger than ${SECRET_BYTES_MAX} bytes`);
-  return decodeText(await readFile(path).catch(throwUnreadable));
+  return readFile(path).then(decodeText).catch(throwUnreadable);
 }
 
 function unreadableFileError(path: string, cause: NodeJS.ErrnoException): SecretUnavailable {

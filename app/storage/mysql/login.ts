@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import * as z from 'zod';
 import { describeFileError } from '../../platform/files/file-errors.ts';
 import { text } from '../../platform/settings/setting-types.ts';
-import { decodeText } from '../../platform/settings/user-json.ts';
+import { decodeText, loginText } from '../../platform/settings/user-json.ts';
 
 const DEFAULT_PORT = 3306;
 const PEM_HEADER = '-----BEGIN CERTIFICATE-----';
@@ -25,8 +25,8 @@ export function parseMysqlUrl(url: string): { host: string; port: number; databa
 }
 
 export const mysqlLoginSchema = z.strictObject({
-  username: z.string().min(1).max(32),
-  password: z.string().min(1).max(256),
+  username: loginText.max(32),
+  password: loginText.max(256),
   /** The CAs that may have issued the server's certificate: PEM text, or a file's path. @default Node's root CAs */
   authorityPem: z.string().min(1).optional(),
   /** The name that the server's certificate must contain. @default the host in the URL */
@@ -41,9 +41,9 @@ export async function readCa(pemOrPath: string, folder: string, fail: (problem: 
   const path = resolve(folder, pemOrPath);
   const pem = pemOrPath.includes('-----BEGIN')
     ? pemOrPath
-    : await readFile(path).then(decodeText, (error) =>
-        fail(`authorityPem: ${path} cannot be read: ${describeFileError(error, path)}`),
-      );
+    : await readFile(path)
+        .then(decodeText)
+        .catch((error) => fail(`authorityPem: ${path} cannot be read: ${describeFileError(error, path)}`));
   if (!pem.includes(PEM_HEADER)) fail('authorityPem: got no certificate, allowed: PEM text or the path of a PEM file');
   if (pem.length > CA_CHARACTERS_MAX)
     fail(`authorityPem: got ${pem.length} characters, allowed: ${CA_CHARACTERS_MAX}. On RDS, use your region's bundle`);

@@ -94,14 +94,14 @@ test('a start by root leaves every file to the service, even if it is killed', a
   expect(await post(await start(), 'login')).toBe(200);
 });
 
-test('secret files of root with modes 0440 and 0444 work, in UTF-16 too', async () => {
+test('secret files of root with modes 0440 and 0444 work', async () => {
   const keyring = join(folder, 'keyring.json');
   const login = join(folder, 'login.json');
   renameSync(join(data, 'secrets/sealing-keyring.json'), keyring);
   symlinkSync(keyring, join(data, 'secrets/sealing-keyring.json'));
   chownSync(keyring, 0, USER);
   chmodSync(keyring, 0o440);
-  writeFileSync(login, Buffer.from('\uFEFF{"username":"a","password":"b"}', 'utf16le'));
+  writeFileSync(login, '{"username":"a","password":"b"}');
   chmodSync(login, 0o444);
   const { smtp } = await findPorts({ smtp: 0 });
   expect(await post(await start(['--smtp', `127.0.0.1:${smtp}`, '--smtp-login', login]), 'login')).toBe(200);

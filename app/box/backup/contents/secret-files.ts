@@ -3,7 +3,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import type * as z from 'zod';
 import { ignoreMissing } from '../../../platform/files/file-errors.ts';
-import { decodeText } from '../../../platform/settings/user-json.ts';
 import { tryParseJson } from '../../../platform/text/json-depth.ts';
 
 /** The file with the keys that encrypt the accounts in the database. */
@@ -31,9 +30,9 @@ export async function readSecretFile<Value>(file: string, schema: z.ZodType<Valu
   return schema.safeParse(tryParseJson(await readText(file))).data;
 }
 
-/** Returns the empty string for a missing file. */
+/** Returns the empty string for a missing file. Unlike `decodeText`, it also reads a damaged one. */
 export async function readText(file: string): Promise<string> {
-  return decodeText((await readFile(file).catch(ignoreMissing)) ?? Buffer.of());
+  return new TextDecoder().decode(await readFile(file).catch(ignoreMissing));
 }
 
 export function writeJson(file: string, value: unknown): Promise<void> {

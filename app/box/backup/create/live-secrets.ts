@@ -7,7 +7,6 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { signingSecretSchema } from '../../../domain/assignments/signing-secret.ts';
-import { decodeText } from '../../../platform/settings/user-json.ts';
 import { tryParseJson } from '../../../platform/text/json-depth.ts';
 import { readAddresses } from '../../../services/syncstorage/sqlite/addresses.ts';
 import { RECORDS_FILE } from '../../data-folder/layout.ts';
@@ -42,7 +41,7 @@ export async function createSecretFilter(dataFolder: string, copyFolder: string)
 
 /** The entries stay, because a restore counts them to tell whether there are external nodes. */
 function withRandomSecrets(content: Buffer, urls: readonly string[]): Buffer | string {
-  const signingSecret = signingSecretSchema.safeParse(tryParseJson(decodeText(content))).data;
+  const signingSecret = signingSecretSchema.safeParse(tryParseJson(new TextDecoder().decode(content))).data;
   // Secrets of the other kinds apply to all nodes.
   if (signingSecret?.nodeSecrets.kind !== 'listed') return content;
   for (const [url, entries] of Object.entries(signingSecret.nodeSecrets.nodes))
