@@ -17,7 +17,7 @@ export function forkService(
 ): ChildProcess {
   return fork(program, {
     env: { PATH: process.env['PATH'], ...ISOLATING_VARIABLES, ...env },
-    execArgv: ['--disable-warning=ExperimentalWarning'],
+    execArgv: [],
     stdio: ['ignore', stdout, stderr, 'ipc'],
   });
 }

@@ -5,8 +5,6 @@ import { join } from 'node:path';
 export const BOX_NODE_FLAGS = [
   // A small young generation trades more frequent GC for less memory.
   '--max-semi-space-size=2',
-  // Keeps Node's notices about experimental modules out of the output.
-  '--disable-warning=ExperimentalWarning',
 ];
 
 /**

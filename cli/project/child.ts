@@ -34,7 +34,7 @@ async function runNode(
   log: Log,
   variables: NodeJS.ProcessEnv = {},
 ): Promise<void> {
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', ...nodeArguments], {
+  const child = spawn(process.execPath, nodeArguments, {
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],
   });

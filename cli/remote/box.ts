@@ -20,7 +20,7 @@ function runCli(args, env) {
   const { uid, gid } = fs.statSync(data);
   args.splice(args.includes("--") ? args.indexOf("--") : args.length, 0, "--data", data);
   const { status, stdout, stderr, error } = require("node:child_process").spawnSync(process.execPath,
-    ["--disable-warning=ExperimentalWarning", "/opt/picl-idp/release/picl-idp.js", ...args],
+    ["/opt/picl-idp/release/picl-idp.js", ...args],
     { uid, gid, cwd: "/", encoding: "utf8", env: { ...process.env, ...env } });
   return { status: status ?? 1, stdout: stdout ?? "", stderr: error?.message ?? stderr };
 }`;

@@ -15,7 +15,7 @@ export type DeployedAccount = Awaited<ReturnType<typeof startDeployedAccount>>;
 /** Synthesis, moto and the AWS CLI may all have to be set up first. */
 export const ACCOUNT_TIMEOUT_MS = 600_000;
 /** Runs the sources with the fixture environments. */
-const NPX = `npx() { shift; "${process.execPath}" --no-warnings --import=./test/fixtures/preload-regions.ts cli/picl-idp.ts "$@"; }`;
+const NPX = `npx() { shift; "${process.execPath}" --import=./test/fixtures/preload-regions.ts cli/picl-idp.ts "$@"; }`;
 
 /** This process becomes the operator. No instance boots. */
 export async function startDeployedAccount(name: string, cleanup: AsyncDisposableStack) {

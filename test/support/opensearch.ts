@@ -15,7 +15,7 @@ export async function useOpenSearch(): Promise<string> {
   // `global-teardown.cjs` stops the server.
   const folder = join(tmpdir(), `picl-idp-search-${run}-shared`);
   if (isFirst(folder)) {
-    const keeper = ['--disable-warning=ExperimentalWarning', 'tools/opensearch/keeper.ts', folder, run];
+    const keeper = ['tools/opensearch/keeper.ts', folder, run];
     spawn(process.execPath, keeper, { stdio: 'ignore' }).unref();
   }
   let result = '';

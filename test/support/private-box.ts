@@ -5,7 +5,6 @@ import { submitForm } from '../../tools/rigs/syncing-firefox.ts';
 import { until } from '../../tools/waiting.ts';
 import type { PrivateNetwork, PrivateServer } from './private-network.ts';
 
-const NODE = [process.execPath, '--disable-warning=ExperimentalWarning'];
 /** The `picl-idp` command of the current sources. */
 const CURRENT_PROGRAM = 'cli/picl-idp.ts';
 
@@ -26,7 +25,7 @@ export interface PrivateBox extends PrivateServer {
 
 export async function startPrivateBox(network: PrivateNetwork, options: PrivateBoxOptions): Promise<PrivateBox> {
   const { dataFolder, parameters, caFile, program = CURRENT_PROGRAM } = options;
-  const commandOf = (args: readonly string[]) => [...NODE, program, ...args, '--data', dataFolder];
+  const commandOf = (args: readonly string[]) => [process.execPath, program, ...args, '--data', dataFolder];
   const server = await network.start(commandOf(['start', ...parameters]), {
     ready: /^ready /m,
     variables: caFile === undefined ? {} : { NODE_EXTRA_CA_CERTS: caFile },

@@ -48,7 +48,7 @@ async function measure(accounts: number) {
   const serverBefore = await serverSeconds();
   const startedAt = performance.now();
   const move = ['cli/picl-idp.ts', 'store', 'move', '--data', folder, '--from', 'sqlite', '--to', `mysql:${mysqlFile}`];
-  const child = spawn(process.execPath, ['--no-warnings', '--import', PRINT_USAGE, ...move], {
+  const child = spawn(process.execPath, ['--import', PRINT_USAGE, ...move], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const [printed, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')]);

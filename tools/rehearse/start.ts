@@ -63,7 +63,6 @@ export async function start({ environment, only, keep, vm, assembly, json }: Sta
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const supervisorCommand = [
     process.execPath,
-    '--disable-warning=ExperimentalWarning',
     `${import.meta.dirname}/supervisor.ts`,
     '--environment',
     environment,

@@ -70,7 +70,7 @@ export function useBoxParameters(parameters: readonly string[]): void {
 
 export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   const {
-    command = [process.execPath, '--disable-warning=ExperimentalWarning', 'cli/start.ts'],
+    command = [process.execPath, 'cli/start.ts'],
     parameters = [],
     variables,
     dataFolder,
@@ -141,7 +141,7 @@ export async function runStart(
   parameters: readonly string[],
   variables: Readonly<Record<string, string>> = {},
 ): Promise<{ code: number | null; out: string; err: string }> {
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/start.ts', ...parameters], {
+  const child = spawn(process.execPath, ['cli/start.ts', ...parameters], {
     cwd: ROOT,
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -6,7 +6,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { EXIT_CONFIG } from '../../platform/process/lifecycle.ts';
-import { nodeProgram } from '../../platform/process/node-program.ts';
 
 const STANDARD_ERROR = 2;
 
@@ -43,10 +42,9 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
   };
   const destination = typeof output === 'function' ? 'pipe' : (output ?? STANDARD_ERROR);
   const child = fork(program, parameters, {
-    execPath: nodeProgram(),
     env: environment,
     stdio: ['ignore', destination, destination, 'ipc'],
-    execArgv: [...nodeFlags, '--disable-warning=ExperimentalWarning'],
+    execArgv: nodeFlags,
   });
   if (typeof output === 'function') {
     for (const stream of [child.stdout, child.stderr]) if (stream !== null) output(stream);

@@ -6,7 +6,6 @@ import { withTimeout } from '../concurrency/bounded-calls.ts';
 import type { Log } from '../log/log.ts';
 import { isMetricsReport, sendReport } from '../metrics/prometheus.ts';
 import { type Child, startChild } from './child.ts';
-import { nodeProgram } from './node-program.ts';
 
 /** A worker's shutdown timeout. It is shorter than the primary's 30 s, so that no worker outlives the primary. */
 const STOP_TIMEOUT_MS = 28_000;
@@ -79,8 +78,6 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
     log,
     stopTimeoutMs: STOP_TIMEOUT_MS,
     start: () => {
-      // The cluster module has no `execPath` option.
-      process.execPath = nodeProgram();
       const worker = cluster.fork(environment);
       closeUnacceptedConnections(worker.process);
       worker.on('listening', ({ port }) => {

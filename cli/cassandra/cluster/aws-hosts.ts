@@ -24,7 +24,7 @@ import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-
 
 /** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */
 const SIDECAR_COMMAND =
-  '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
+  '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
 const OUTPUT_CHARACTERS_MAX = 300;
 /** The sidecar's error for a command that its release lacks. */
 const UNKNOWN_COMMAND = 'error: unknown command';

@@ -11,7 +11,7 @@ install -d -o cassandra -g cassandra -m 0750 /var/lib/cassandra
 cat >/usr/local/bin/cassandra-node <<'END'
 #!/bin/sh
 if [ "$(id -u)" != 0 ]; then exec sudo "$0" "$@"; fi
-exec /opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js "$@"
+exec /opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js "$@"
 END
 chmod 0755 /usr/local/bin/cassandra-node
 

@@ -32,8 +32,7 @@ export async function observeInNamespaces(
     '127.0.0.1 accounts.dev.idp.example.org tokens.dev.idp.example.org ca.example.org\n',
   );
   const command = ['sh', '-c', SETUP_SCRIPT, 'sh', folder, process.execPath, program];
-  const env = { ...variables, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' };
-  const { stdout } = await run('unshare', [...AS_ROOT, ...NAMESPACE_FLAGS, ...command], { env });
+  const { stdout } = await run('unshare', [...AS_ROOT, ...NAMESPACE_FLAGS, ...command], { env: variables });
   return JSON.parse(stdout);
 }
 

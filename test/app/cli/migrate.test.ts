@@ -15,16 +15,7 @@ beforeEach(async () => {
 afterEach(() => temporary.remove());
 
 const migrate = (...parameters: readonly string[]) =>
-  run(process.execPath, [
-    '--disable-warning=ExperimentalWarning',
-    'cli/picl-idp.ts',
-    'migrate',
-    '--store',
-    'sqlite',
-    '--file',
-    temporary.file,
-    ...parameters,
-  ]);
+  run(process.execPath, ['cli/picl-idp.ts', 'migrate', '--store', 'sqlite', '--file', temporary.file, ...parameters]);
 
 const MIGRATIONS = [
   '0001-accounts',

@@ -45,7 +45,7 @@ export function dbwriterVariables(region: string, keyring: string, store: object
 
 /** `lines` grows while the process runs. */
 export function startStoreCommand<Line = unknown>(args: readonly string[], env: Variables = {}) {
-  const flags = ['--disable-warning=ExperimentalWarning', 'app/loadtest/store/main.ts'];
+  const flags = ['app/loadtest/store/main.ts'];
   const child = spawn(process.execPath, [...flags, ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] });
   const lines: Line[] = [];
   let stderr = '';

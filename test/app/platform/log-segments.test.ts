@@ -92,7 +92,7 @@ const CUT_WRITER = `
 
 testOnLinux('counts a partially written line as dropped, and starts the next on a new line', () => {
   const module = join(process.cwd(), 'app/platform/log/log-segments.ts');
-  const flags = ['--disable-warning=ExperimentalWarning', '--input-type=module', '--eval', CUT_WRITER];
+  const flags = ['--input-type=module', '--eval', CUT_WRITER];
   const { status, signal, stderr } = spawnSync(process.execPath, [...flags, module, folder], { encoding: 'utf8' });
   expect({ status, signal, stderr }).toEqual({ status: 0, signal: null, stderr: '' });
   expect(texts()).toEqual([`${'a'.repeat(899)}\n${'b'.repeat(100)}\ne\n3 lost\n`]);

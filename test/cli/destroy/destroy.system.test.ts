@@ -216,13 +216,9 @@ async function stackNames(): Promise<readonly string[]> {
 /** Runs the command with `typed` as its standard input. */
 function run(parameters: readonly string[], typed: string, { environment }: Moto) {
   return new Promise<{ code: number | null; stdout: string; stderr: string }>((resolve) => {
-    const child = spawn(
-      process.execPath,
-      ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'destroy', ...parameters],
-      {
-        env: { ...process.env, ...environment },
-      },
-    );
+    const child = spawn(process.execPath, ['cli/picl-idp.ts', 'destroy', ...parameters], {
+      env: { ...process.env, ...environment },
+    });
     let stdout = '';
     let stderr = '';
     child.stdout.on('data', (chunk) => {

@@ -22,7 +22,7 @@ const options = { cwd: folder, env: { PATH: `${folder}/bin:/usr/bin:/bin` } };
 const piclIdp = async (...args: string[]) => (await run('picl-idp', args, options)).stdout;
 
 beforeAll(async () => {
-  const release = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'release', '--archive'];
+  const release = ['cli/picl-idp.ts', 'release', '--archive'];
   expect((await run(process.execPath, release)).stdout.split('\n')[0]).toBe(ARCHIVE);
   await run('tar', ['-xzf', ARCHIVE, '-C', folder]);
   mkdirSync(join(folder, 'bin'));

@@ -9,8 +9,7 @@ import { hashReleaseInputs } from '../../../cli/release/inputs.ts';
 
 const run = promisify(execFile);
 const TEST_TIMEOUT_MS = 180_000;
-const release = (...parameters: string[]) =>
-  run(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'release', ...parameters]);
+const release = (...parameters: string[]) => run(process.execPath, ['cli/picl-idp.ts', 'release', ...parameters]);
 
 test(
   'builds the release into dist/ and prints its folder, id, hash and size as text or JSON',

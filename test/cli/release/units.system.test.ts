@@ -96,9 +96,7 @@ describe.each(ROLES)('%s', (role) => {
 
   test('runs its release program as a dedicated user, with the settings from user data', () => {
     const flags = role === 'syncstorage' ? ' --min-semi-space-size=32 --max-semi-space-size=32' : '';
-    expect(first(unit, 'ExecStart')).toBe(
-      `/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning${flags} /opt/picl-idp/release/${role}.js`,
-    );
+    expect(first(unit, 'ExecStart')).toBe(`/opt/picl-idp/node/bin/node${flags} /opt/picl-idp/release/${role}.js`);
     expect(first(unit, 'EnvironmentFile')).toBe(`/etc/picl-idp/${role}.env`);
     expect(first(unit, 'User')).toBe(`picl-idp-${role}`);
     expect(first(unit, 'WantedBy')).toBe('multi-user.target');

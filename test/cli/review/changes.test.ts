@@ -21,15 +21,11 @@ const LOADTEST = stacksOf(sharedStacks(), 'loadtest');
 const OUTPUT_BYTES_MAX = 64_000_000;
 
 const SYNTHESIZED = JSON.parse(
-  execFileSync(
-    process.execPath,
-    ['--disable-warning=ExperimentalWarning', 'test/cli/review/support/synthesize-changes.ts'],
-    {
-      env: { ...process.env, LC_ALL: 'C' },
-      encoding: 'utf8',
-      maxBuffer: OUTPUT_BYTES_MAX,
-    },
-  ),
+  execFileSync(process.execPath, ['test/cli/review/support/synthesize-changes.ts'], {
+    env: { ...process.env, LC_ALL: 'C' },
+    encoding: 'utf8',
+    maxBuffer: OUTPUT_BYTES_MAX,
+  }),
 ) as Readonly<Record<keyof typeof CHANGED, readonly AssembledStack[]>>;
 
 /** Returns prod with one layer taken from `after`. */

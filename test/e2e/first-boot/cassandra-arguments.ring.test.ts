@@ -27,7 +27,7 @@ import { settingsOf } from '../../app/cassandra/node/settings.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
-const CASSANDRA_NODE = [process.execPath, '--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts'];
+const CASSANDRA_NODE = [process.execPath, 'app/cassandra/node/main.ts'];
 /** Catches a hang only. */
 const START_TIMEOUT_MS = 600_000;
 

@@ -71,7 +71,7 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
       for (const file of readdirSync(folders.positions)) rmSync(join(folders.positions, file));
     },
     writeLines: async (lines, characters) => {
-      const program = ['--disable-warning=ExperimentalWarning', 'test/e2e/logs/line-writer.ts'];
+      const program = ['test/e2e/logs/line-writer.ts'];
       const writer = spawn(process.execPath, [...program, String(lines), String(characters)], {
         env: { ...process.env, LOGS_DIRECTORY: service },
         stdio: ['ignore', 'ignore', 'inherit'],

@@ -192,7 +192,7 @@ describe('in a clone', () => {
   const clone: Project = {
     root,
     cli: 'bin/picl-idp.cjs',
-    snapshotTest: ['--no-warnings', 'tools/test.ts', 'plain', 'test/stacks/snapshots', '-t', 'matches its template'],
+    snapshotTest: ['tools/test.ts', 'plain', 'test/stacks/snapshots', '-t', 'matches its template'],
     failureOf: (file) => `› ${file}.json matches its template`,
     addToApp(statements) {
       replaceIn(root, 'bin/idp.ts', /createTopology\(app[^()]*\)/, `{ $&; ${statements} }`);

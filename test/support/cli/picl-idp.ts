@@ -26,7 +26,7 @@ export function piclIdp(
   return new Promise((resolve) => {
     execFile(
       process.execPath,
-      ['--disable-warning=ExperimentalWarning', FIXTURE_REGIONS, program, ...parameters],
+      [FIXTURE_REGIONS, program, ...parameters],
       { env: { ...Object.fromEntries(own), ...environment } },
       (error, stdout, stderr) => resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     );

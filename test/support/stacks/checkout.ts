@@ -54,7 +54,7 @@ export function runIn(
     before = [],
   }: { environment?: Readonly<Record<string, string>>; before?: readonly string[] } = {},
 ): RunResult {
-  const commandLine = [...before, process.execPath, '--disable-warning=ExperimentalWarning', ...program];
+  const commandLine = [...before, process.execPath, ...program];
   const [command = '', ...parameters] = commandLine;
   const { status, stdout, stderr } = spawnSync(command, parameters, {
     cwd: folder,

@@ -24,7 +24,7 @@ export async function runBriefly(
 ): Promise<readonly BenchmarkReport[]> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   const json = join(folder, 'rows.json');
-  const program = ['--disable-warning=ExperimentalWarning', 'tools/bench/main.ts', '--brief', '--json', json, '--row'];
+  const program = ['tools/bench/main.ts', '--brief', '--json', json, '--row'];
   const bench = spawn(process.execPath, [...program, ...names], {
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'ignore', 'inherit'],

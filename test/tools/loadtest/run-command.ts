@@ -14,7 +14,7 @@ export const EXIT_CODES = { pass: 0, fail: 1, invalid: 2 };
 export function startLoadTest(folder: string, args: readonly string[], env: Record<string, string> = {}) {
   const own = mkdtempSync(join(folder, 'run-'));
   const json = `${own}.json`;
-  const command = ['--disable-warning=ExperimentalWarning', 'tools/loadtest.ts', ...args, '--json', json];
+  const command = ['tools/loadtest.ts', ...args, '--json', json];
   const child = spawn(process.execPath, command, { env: { ...process.env, ...env, TMPDIR: own } });
   const run = {
     child,

@@ -19,7 +19,7 @@ export async function startRouter(bench: Workbench, { searchUrl, certificate, co
   const settings = logRouterSettings({ certificate, queueFolder: join(bench.folder, 'queues'), searchUrl });
   const router = manageProcess(bench, 'the log router', (output) =>
     fork('app/services/log-router/main.ts', [], {
-      execArgv: ['--disable-warning=ExperimentalWarning'],
+      execArgv: [],
       stdio: ['ignore', output, output, 'ipc'],
       env: { ...process.env, ...COMPILE_CACHE, ...settings },
     }),

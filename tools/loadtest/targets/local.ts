@@ -168,7 +168,7 @@ function spawnProgram(
 ) {
   signal.throwIfAborted();
   const program = join(buildForStart(join(import.meta.dirname, '../../..')).folder, `${name}.js`);
-  const nodeFlags = name === 'box' ? BOX_NODE_FLAGS : ['--disable-warning=ExperimentalWarning'];
+  const nodeFlags = name === 'box' ? BOX_NODE_FLAGS : [];
   const child = spawn(process.execPath, [...nodeFlags, program, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...variables },

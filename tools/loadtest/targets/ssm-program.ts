@@ -11,7 +11,7 @@ import { eventually } from '../../waiting.ts';
 import type { Program, RunContext } from './target.ts';
 
 export const RELEASE_DIR = '/opt/picl-idp/release';
-const NODE_COMMAND = '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning';
+const NODE_COMMAND = '/opt/picl-idp/node/bin/node';
 /** The output to fetch per poll. In base64, it stays below Run Command's limit of 24,000 characters. */
 const CHUNK_BYTES = 17_000;
 export const POLL_INTERVAL_MS = 4000;

@@ -35,7 +35,7 @@ export async function runOperatorCommand(
   const file = `${cluster.file}.planned`;
   await writeFile(file, JSON.stringify({ ...cluster.description, regions }));
   const startedAt = performance.now();
-  const program = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts'];
+  const program = ['cli/picl-idp.ts'];
   const child = spawn(process.execPath, [...program, ...command.split(' '), '--ring', file]);
   createInterface({ input: child.stdout }).on('line', (line) => {
     progress(`${COMMAND_OUTPUT_PREFIX}${line}`);

@@ -20,11 +20,7 @@ export function forwardThroughInstance(
   server: Server,
   { host, port }: Destination,
 ): ChildProcess {
-  const program = [
-    process.execPath,
-    '--disable-warning=ExperimentalWarning',
-    join(import.meta.dirname, 'remote-end.ts'),
-  ];
+  const program = [process.execPath, join(import.meta.dirname, 'remote-end.ts')];
   const forwarder = spawn('nsenter', [`--net=/run/netns/${instanceName}`, ...program, host, String(port)], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });

@@ -98,7 +98,7 @@ async function startSupervisor(runFolder: string, request: SupervisorRequest): P
   await writeFile(files.request, JSON.stringify(request));
   const log = openSync(files.log, 'a');
   const program = join(process.cwd(), 'tools/rigs/cassandra/supervisor.ts');
-  const args = ['--disable-warning=ExperimentalWarning', program, runFolder];
+  const args = [program, runFolder];
   const supervisor = spawn(process.execPath, args, { detached: true, stdio: ['ignore', log, log] });
   closeSync(log);
   supervisor.unref();

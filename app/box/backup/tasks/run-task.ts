@@ -6,7 +6,6 @@ import { statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { nodeProgram } from '../../../platform/process/node-program.ts';
 import type { progressLine } from '../../../platform/terminal/output.ts';
 import { tryParseJson } from '../../../platform/text/json-depth.ts';
 
@@ -93,7 +92,7 @@ async function runInChild(name: string, input: unknown, onProgress: OnProgress):
 async function awaitChild(name: string, input: unknown, onProgress: OnProgress): Promise<TaskMessage> {
   const path = import.meta.url.endsWith('.ts') ? '../task-process/main.ts' : './backup-task.js';
   const program = fileURLToPath(new URL(path, import.meta.url));
-  const child = spawn(nodeProgram(), [...process.execArgv, '--no-warnings', '--max-semi-space-size=1', program, name]);
+  const child = spawn(process.execPath, [...process.execArgv, '--max-semi-space-size=1', program, name]);
   children.add(child);
   await once(child, 'spawn');
   let last: TaskMessage = {};

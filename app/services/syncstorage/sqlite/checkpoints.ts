@@ -95,8 +95,7 @@ export function startCheckpoints(database: DatabaseSync, openFiles: OpenFiles, l
   const startThread = () => {
     // The thread opens the database by its path.
     openFiles.check();
-    const execArgv = ['--disable-warning=ExperimentalWarning'];
-    thread = new Worker(THREAD_SOURCE, { eval: true, workerData: { path, descriptor }, execArgv });
+    thread = new Worker(THREAD_SOURCE, { eval: true, workerData: { path, descriptor }, execArgv: [] });
     database.exec('PRAGMA wal_autocheckpoint = 0');
     flushWhileCopying();
     thread.on('error', fail).on('exit', () => {

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Log } from '../../../platform/log/log.ts';
 import { startChild } from '../../../platform/process/child.ts';
-import { nodeProgram } from '../../../platform/process/node-program.ts';
 
 export interface StretcherProcess {
   readonly socketPath: string;
@@ -67,7 +66,7 @@ export async function startStretcher({
     name: 'stretcher',
     start: () => {
       rmSync(socketPath, { force: true });
-      return fork(program, { env: environment, execArgv: process.execArgv, execPath: nodeProgram() });
+      return fork(program, { env: environment, execArgv: process.execArgv });
     },
     log,
   });

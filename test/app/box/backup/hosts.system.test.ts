@@ -18,7 +18,7 @@ import { accountOf } from '../../storage/records.ts';
 
 const KEYRING = 'secrets/sealing-keyring.json';
 const SERVICE_USER = 61_234;
-const PICL = `${process.execPath} --no-warnings ${process.cwd()}/app/cli/picl-idp.ts`;
+const PICL = `${process.execPath} ${process.cwd()}/app/cli/picl-idp.ts`;
 /** Mounts in a private namespace end with its process. */
 const UNSHARE = ['unshare', '--map-root-user', '--mount'];
 const canMount = spawnSync('unshare', [...UNSHARE.slice(1), 'mount', '--bind', '.', '.']).status === 0;

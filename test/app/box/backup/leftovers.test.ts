@@ -25,7 +25,7 @@ const workFolders = async () => (await readdir(folder.path)).filter((name) => na
 
 test('a backup removes the work folder of a killed backup', async () => {
   const parameters = ['cli/picl-idp.ts', 'backup', join(folder.path, 'monday.tar.gz'), '--data', box.folder];
-  const killed = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', ...parameters]);
+  const killed = spawn(process.execPath, parameters);
   const ended = once(killed, 'exit');
   while ((await workFolders()).length === 0) await sleep(1);
   killed.kill('SIGKILL');

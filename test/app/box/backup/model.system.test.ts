@@ -72,7 +72,7 @@ afterEach(() => Promise.all([folder.remove(), volume.remove()]));
 
 function node(parameters: readonly string[], kill: readonly unknown[] = []) {
   const env = { ...process.env, KILL_AT: kill.join(':'), NODE_COMPILE_CACHE: '.cache/node' };
-  const ran = spawnSync(process.execPath, ['--no-warnings', ...parameters], { env, encoding: 'utf8' });
+  const ran = spawnSync(process.execPath, parameters, { env, encoding: 'utf8' });
   expect(ran.stderr).toBe('');
   return ran;
 }

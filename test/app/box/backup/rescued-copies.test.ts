@@ -163,7 +163,7 @@ testOnLinux('--set-aside works without room for a copy of the present database',
   const name = `${RECORDS_COPY}.partial`;
   await rescueRecords(name);
   leaveLog();
-  const words = ['--no-warnings', 'app/cli/picl-idp.ts', 'restore', '--set-aside', at(name), '--data', box.folder];
+  const words = ['app/cli/picl-idp.ts', 'restore', '--set-aside', at(name), '--data', box.folder];
   const stdout = execFileSync('prlimit', ['--fsize=16384', process.execPath, ...words], { encoding: 'utf8' });
   expect(stdout).toMatch(/^present +\? +\? /m);
   expect(stdout).toContain('Copy both to another disk before you start the server');

@@ -140,7 +140,7 @@ describe('with passwords that were changed, deleted and added after the backup',
     expect((await report('--keep-passwords')).savedPasswords.outcome).toBe('none-to-keep');
     const guide = readFileSync('docs/self-hosting/backups.md', 'utf8');
     const [, commands = ''] = /#### Change your choice\n.*?`(npx .*?)`/s.exec(guide) ?? [];
-    const program = `"${process.execPath}" --no-warnings "${process.cwd()}/app/cli/picl-idp.ts"`;
+    const program = `"${process.execPath}" "${process.cwd()}/app/cli/picl-idp.ts"`;
     const script = commands.replaceAll('before-restore-TIME', basename(replaced)).replace('npx picl-idp', program);
     execSync(script, { cwd: root });
     expect(passwordsOf()).toEqual(AFTER);

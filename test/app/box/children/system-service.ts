@@ -24,7 +24,7 @@ export async function runAsService(
   parameters: readonly string[],
   { wrapper = [], env = {} }: ServiceOptions = {},
 ): Promise<ServiceRun> {
-  const start = [process.execPath, '--disable-warning=ExperimentalWarning', 'cli/start.ts'];
+  const start = [process.execPath, 'cli/start.ts'];
   const commandLine = [...wrapper, ...start, ...parameters];
   const [command = '', ...rest] = commandLine;
   const child = spawn(command, rest, { env: { PATH: process.env['PATH'], ...env }, stdio: ['ignore', 'pipe', 'pipe'] });

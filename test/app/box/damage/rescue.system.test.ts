@@ -17,7 +17,7 @@ import { tempDir } from '../../../support/temp-dir.ts';
 
 jest.setTimeout(300_000);
 
-const PROGRAM = [process.execPath, '--no-warnings', 'app/cli/picl-idp.ts'];
+const PROGRAM = [process.execPath, 'app/cli/picl-idp.ts'];
 
 let root: string;
 let folder: string;

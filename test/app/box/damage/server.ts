@@ -57,13 +57,7 @@ export async function prepareServer(parameters: readonly string[]) {
   const ports = await findPorts({ port: 0, 'mail-port': 0, 'token-port': 0, 'storage-port': 0 });
   const portOptions = Object.entries(ports).flatMap(([name, port]) => [`--${name}`, String(port)]);
   const dataOption = ['--data', join(disk, 'data')];
-  const node = [
-    `--target=${holder.pid}`,
-    '--mount',
-    ...AS_USER,
-    process.execPath,
-    '--disable-warning=ExperimentalWarning',
-  ];
+  const node = [`--target=${holder.pid}`, '--mount', ...AS_USER, process.execPath];
   const env = { PATH: process.env['PATH'], TMPDIR: temporary, NODE_COMPILE_CACHE: join(temporary, 'cache') };
   const setClock = (offsetMs: number) => {
     writeFileSync(join(release, 'clock-offset.new'), String(offsetMs), { mode: 0o644 });

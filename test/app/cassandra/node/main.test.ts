@@ -27,7 +27,7 @@ function render(settings: Readonly<Record<string, string>> = {}) {
     RING_NODE_SECRET: `file:${join(folder, 'secret.json')}`,
     ...settings,
   };
-  const parameters = ['--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts', 'configuration', 'render'];
+  const parameters = ['app/cassandra/node/main.ts', 'configuration', 'render'];
   const { status, stdout, stderr } = spawnSync(process.execPath, parameters, { env: environment, encoding: 'utf8' });
   return { status, stdout, stderr };
 }

@@ -25,7 +25,7 @@ export interface Program {
 
 export function runProgram(name: string, parameter: string, variables: NodeJS.ProcessEnv = {}): Program {
   const path = join(process.cwd(), 'test/app/platform/children', name);
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', path, parameter], {
+  const child = spawn(process.execPath, [path, parameter], {
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],
   });

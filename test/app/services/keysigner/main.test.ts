@@ -32,7 +32,7 @@ const settings = () => ({
 function start(changes: Readonly<Record<string, string | undefined>>) {
   const child = fork('app/services/keysigner/main.ts', [], {
     env: { PATH: process.env['PATH'], ...settings(), ...changes },
-    execArgv: ['--disable-warning=ExperimentalWarning'],
+    execArgv: [],
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });
   children.push(child);

@@ -49,7 +49,7 @@ const OPERATOR = { username: 'operator', password: 'ab12', authorityPem: '-----B
 
 /** The expected command line of the sidecar. */
 const PROGRAM =
-  '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
+  '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
 
 const LAUNCH: RequestLaunchTemplateData = { ImageId: 'ami-00000000000000001', InstanceType: 'm7g.large' };
 

@@ -20,7 +20,7 @@ describeRing('a rolling restart', () => {
 
   /** @param until sends SIGINT when an output line starts with this text. */
   async function roll(parameters: readonly string[], until?: string) {
-    const program = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'ring', 'roll'];
+    const program = ['cli/picl-idp.ts', 'ring', 'roll'];
     const child = spawn(process.execPath, [...program, '--ring', ring.file, '--yes', ...parameters]);
     const ended = once(child, 'exit');
     const lines: string[] = [];

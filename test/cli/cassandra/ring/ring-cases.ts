@@ -8,7 +8,7 @@ import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../../tools/rigs/cassandra/use-cl
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 
 const MS_MAX = 60_000;
-const PROGRAM = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts'];
+const PROGRAM = ['cli/picl-idp.ts'];
 
 export function ringCases(theRing: () => TestCluster): void {
   const ring = (...parameters: readonly string[]) => {

@@ -102,7 +102,7 @@ export function changedProject(place: keyof typeof PLACES, statement: string): s
 
 export async function makeChangedRelease(place: keyof typeof PLACES, statement: string): Promise<ChangedRelease> {
   const root = changedProject(place, statement);
-  const command = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'synth'];
+  const command = ['cli/picl-idp.ts', 'synth'];
   await promisify(execFile)(process.execPath, command, { cwd: root, timeout: SYNTH_TIMEOUT_MS });
   return { root, assembly: join(root, 'cdk.out') };
 }

@@ -19,7 +19,7 @@ export function loadTestCases(rehearsal: () => TestRehearsal): void {
     afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
     const start = (...args: string[]) => {
-      const command = ['--disable-warning=ExperimentalWarning', 'tools/loadtest.ts', '--target', 'rehearsal'];
+      const command = ['tools/loadtest.ts', '--target', 'rehearsal'];
       const child = spawn(process.execPath, [...command, '--accounts', '300', ...args], { env: rehearsal().env });
       const run = { child, output: '', closed: once(child, 'close') };
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (run.output += text));

@@ -19,7 +19,7 @@ const POLL_INTERVAL_MS = 200;
 const STEP = /^\d+:\d\d {2}(\$ .*|ready)$/;
 const READY = /^\d+:\d\d {2}ready$/m;
 const OUTPUT_CHARACTERS_MAX = 8000;
-const COMMAND = ['--disable-warning=ExperimentalWarning', 'tools/rehearse.ts'];
+const COMMAND = ['tools/rehearse.ts'];
 const DEFAULT = 'loadtest';
 
 export interface CommandResult {
@@ -85,7 +85,7 @@ export async function startRehearsal(
   const env = { ...process.env, ...runtimeDirectory };
   // Synthesize the current sources, because `cdk.out` may be stale.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
-  const synth = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts', 'synth', '--output', assembly];
+  const synth = ['cli/picl-idp.ts', 'synth', '--output', assembly];
   const synthesized = await runNode(synth, { env, cwd });
   if (synthesized.code !== 0) throw new Error(synthesized.stderr);
   const start = [...COMMAND, '--environment', environment, '--assembly', assembly, ...options];

@@ -35,11 +35,7 @@ export async function withUserTraffic(
   { email, password, zone }: TestUser,
   happens: () => Promise<unknown>,
 ): Promise<Outcomes> {
-  const program = [
-    process.execPath,
-    '--disable-warning=ExperimentalWarning',
-    resolve('test/e2e/rehearsals/two-regions/users.ts'),
-  ];
+  const program = [process.execPath, resolve('test/e2e/rehearsals/two-regions/users.ts')];
   const urls = [`https://accounts.${zone}`, `https://tokens.${zone}/1.0/sync/1.5`];
   const generator = rehearsal.begin('client', ...program, ...urls, email, password);
   const stderr = text(generator.stderr);

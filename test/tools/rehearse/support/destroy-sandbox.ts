@@ -41,9 +41,8 @@ const { environment } = openOperatorWorkstation(world, { instances: NO_MACHINES,
 // Run it asynchronously, because this process serves its API calls.
 const ended = await new Promise<object>((resolve) => {
   const command = ['cli/picl-idp.ts', 'destroy', 'loadtest', '--yes', '--assembly', sharedAssembly()];
-  const parameters = ['--disable-warning=ExperimentalWarning', ...command];
   const options = { env: { ...process.env, ...environment }, timeout: DESTROY_TIMEOUT_MS };
-  execFile(process.execPath, parameters, options, (error, stdout, stderr) =>
+  execFile(process.execPath, command, options, (error, stdout, stderr) =>
     resolve({ code: error?.code ?? 0, stdout, stderr }),
   );
 });

@@ -15,7 +15,7 @@ export async function runInSandbox(
   [program, ...parameters]: readonly [string, ...string[]],
   { folder, timeoutMs }: SandboxOptions,
 ): Promise<unknown> {
-  const node = [process.execPath, '--disable-warning=ExperimentalWarning', program];
+  const node = [process.execPath, program];
   await installMoto();
   const { stdout } = await promisify(execFile)('tools/rehearse/sandbox.sh', [folder, ...node, ...parameters], {
     timeout: timeoutMs,

@@ -12,13 +12,7 @@ const ASSEMBLY = '.build/cdk.small-sandbox.out';
 
 /** Returns the read-only root file system of the service image, building it if necessary. */
 export async function serviceImage(): Promise<string> {
-  execFileSync(process.execPath, [
-    '--disable-warning=ExperimentalWarning',
-    'cli/picl-idp.ts',
-    'synth',
-    '--output',
-    ASSEMBLY,
-  ]);
+  execFileSync(process.execPath, ['cli/picl-idp.ts', 'synth', '--output', ASSEMBLY]);
   const images = await prepareImages(stacksOf(readAssembly(ASSEMBLY), 'loadtest'), {
     assembly: ASSEMBLY,
     folder: '.cache/rehearsal/images',
@@ -37,12 +31,7 @@ export function startSmallSandbox({
   readonly image: string;
   readonly folder: string;
 }): SmallSandbox {
-  const program = [
-    '--disable-warning=ExperimentalWarning',
-    'test/tools/rehearse/support/small-sandbox.ts',
-    image,
-    '/run/rehearsal',
-  ];
+  const program = ['test/tools/rehearse/support/small-sandbox.ts', image, '/run/rehearsal'];
   const child = spawn('tools/rehearse/sandbox.sh', [folder, process.execPath, ...program], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });

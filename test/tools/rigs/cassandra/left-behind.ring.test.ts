@@ -45,7 +45,7 @@ function kill(pid: number): void {
 
 async function spawnOwner(): Promise<Owned> {
   const program = join(process.cwd(), 'test/tools/rigs/cassandra/children/ring-owner.ts');
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program], {
+  const child = spawn(process.execPath, [program], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   killing.push(child.pid ?? 0);

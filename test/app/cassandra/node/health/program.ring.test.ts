@@ -21,7 +21,7 @@ import { describeRing } from '../../../../support/cassandra/describe-ring.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 import { settingsOf } from '../settings.ts';
 
-const PROGRAM = ['--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts'];
+const PROGRAM = ['app/cassandra/node/main.ts'];
 const STORAGE = 'org.apache.cassandra.db:type=StorageService';
 const TEST_MS_MAX = 240_000;
 /** The failure detector needs about 20 s to mark a node down. */

@@ -18,7 +18,6 @@ import {
 
 jest.setTimeout(120_000);
 const STORAGE_PORT = 7000;
-const NODE = [process.execPath, '--disable-warning=ExperimentalWarning'];
 /** What netplan generates for a hotplugged interface. */
 const NETPLAN_FILE = `[Match]\nMACAddress=${NODE_MAC}\n[Network]\nLinkLocalAddressing=no\nDHCP=ipv4\n`;
 const BUS_CONFIGURATION = `<busconfig>
@@ -45,7 +44,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
 
   const step = (name: string) =>
     network
-      .onMachine(...NODE, 'test/app/cassandra/node/identity/route.ts', NODE_ADDRESS, SUBNET, NODE_MAC, name)
+      .onMachine(process.execPath, 'test/app/cassandra/node/identity/route.ts', NODE_ADDRESS, SUBNET, NODE_MAC, name)
       .trim();
   const ip = (parameters: string) => network.onMachine('ip', '-4', ...parameters.split(' '));
   const logOf = (text: string) => text.split('\n').map((line) => JSON.parse(line));
@@ -102,7 +101,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
     const reason = 'second has 10.20.40.20/26, expected only 10.20.40.20/32';
     expect(step('check')).toBe(reason);
 
-    const keeper = start(...NODE, 'app/cassandra/node/main.ts', 'keep-routes');
+    const keeper = start(process.execPath, 'app/cassandra/node/main.ts', 'keep-routes');
     const lines = createInterface({ input: keeper.stdout })[Symbol.asyncIterator]();
     const nextLine = async () => JSON.parse((await lines.next()).value ?? 'null');
     expect(await nextLine()).toMatchObject({ level: 40, msg: 'routes restored', reason });

@@ -80,7 +80,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
     const env = { PATH: process.env['PATH'], ...leads, ...SETTINGS };
     const commandLine = [...network.within, process.execPath];
     const [command = '', ...parameters] = commandLine;
-    parameters.push('--disable-warning=ExperimentalWarning', 'app/cassandra/node/main.ts', 'identity');
+    parameters.push('app/cassandra/node/main.ts', 'identity');
     return new Promise<{ code: number | string; stderr: string; log: Record<string, unknown>[] }>((resolve) => {
       execFile(command, parameters, { env }, (error, stdout, stderr) =>
         resolve({

@@ -19,18 +19,9 @@ interface Child {
 /** @param shell a command to run before `exec`, for example to set resource limits. */
 export function runChild(name: string, parameters: readonly string[], { shell = ':' } = {}): Child {
   const program = join(process.cwd(), 'test/app/storage/sql/children', name);
-  const child = spawn(
-    'sh',
-    [
-      '-c',
-      `${shell}; exec "$0" "$@"`,
-      process.execPath,
-      '--disable-warning=ExperimentalWarning',
-      program,
-      ...parameters,
-    ],
-    { stdio: ['pipe', 'pipe', 'pipe'] },
-  );
+  const child = spawn('sh', ['-c', `${shell}; exec "$0" "$@"`, process.execPath, program, ...parameters], {
+    stdio: ['pipe', 'pipe', 'pipe'],
+  });
   const lines: string[] = [];
   let rest = '';
   let stderr = '';
