@@ -2,8 +2,8 @@
 
 import { App, Validations } from 'aws-cdk-lib';
 import { buildRelease } from '../cli/release/build.ts';
-import { removeValidationReport } from '../lib/cdk/protocol.ts';
-import type { Release } from '../lib/image/machine-image.ts';
+import { removeValidationReport } from '../lib/model/app-protocol.ts';
+import type { Release } from '../lib/model/image/machine-image.ts';
 import { readImageComponents } from '../regions/image-components.ts';
 import { readImagePatch } from '../regions/image-patch.ts';
 

@@ -18,7 +18,7 @@ export const ubuntuDateSchema = stringMatching(
 const imagePatchSchema = z.strictObject({
   /** Makes the images' content hashes new. A counter would repeat after a revert, and then select the old AMIs. */
   requestedAt: z.iso.datetime({ error: 'a time in UTC, for example 2027-01-31T12:00:00Z' }),
-  /** The parent image. @default - the date in `lib/image/pins.ts` */
+  /** The parent image. @default - the date in `lib/model/image/pins.ts` */
   ubuntuDate: ubuntuDateSchema.optional(),
 });
 

@@ -2,7 +2,7 @@
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
+import { BOOTSTRAP_QUALIFIER } from '../../lib/model/app-protocol.ts';
 import { readParameter } from '../aws/ssm-parameter.ts';
 
 /** As `toolkitStackName` in cdk.json. */

@@ -2,7 +2,7 @@
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { isAwsError } from '../../app/platform/aws/aws.ts';
-import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
+import { BOOTSTRAP_QUALIFIER } from '../../lib/model/app-protocol.ts';
 import { findDependentProject, readOptionalJson } from '../project/root.ts';
 import type { AssembledStack } from '../topology/assembly.ts';
 import { type FoundBootstrap, findBootstrap, isCreated, TOOLKIT_STACK, versionParameterOf } from './bootstrap-stack.ts';

@@ -1,8 +1,8 @@
 /** Generates the permissions boundary of the stacks' roles, and the statements by which the deploy policy requires it. */
 
 import { hash } from 'node:crypto';
-import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
-import { boundaryArn } from '../../lib/names.ts';
+import { boundaryArn } from '../../lib/model/names.ts';
+import { allowed, type PolicyStatement, policy } from '../../lib/model/policy.ts';
 import { type AssembledStack, resourcesOf, type StackResource } from '../topology/assembly.ts';
 import {
   type BoundaryGrant,

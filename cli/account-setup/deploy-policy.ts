@@ -3,8 +3,8 @@
  * templates. `picl-idp deploy` merges it into an account's policy by `Sid`, so a released `Sid` must not change.
  */
 
-import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
-import { roleNamePrefix, secretArn } from '../../lib/names.ts';
+import { roleNamePrefix, secretArn } from '../../lib/model/names.ts';
+import { allowed, type PolicyStatement, policy } from '../../lib/model/policy.ts';
 import {
   type AssembledStack,
   asArray,

@@ -2,7 +2,7 @@
 
 import type { IAM } from '@aws-sdk/client-iam';
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { boundaryArn } from '../../lib/names.ts';
+import { boundaryArn } from '../../lib/model/names.ts';
 import { matches, type Statement } from './policy-document.ts';
 
 const DEPLOY_POLICY = 'picl-idp-deploy';

@@ -1,6 +1,6 @@
 /** Finds out whether the secrets' resource policies would deny the caller of a deploy. */
 
-import { READERS_SID } from '../../lib/secrets/secret-policy.ts';
+import { READERS_SID } from '../../lib/model/secret-policy.ts';
 import { type AssembledStack, asArray, asObject, resourcesOf } from '../topology/assembly.ts';
 import { listRoleArns, nameInArn } from './iam.ts';
 

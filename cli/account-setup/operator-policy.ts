@@ -1,13 +1,13 @@
 /** Generates the IAM policy with which operators run `picl-idp` and the runbook's commands on one environment. */
 
-import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import {
   globalDatabaseName,
   journalName,
   searchDomainArn,
   sessionDocumentName,
   stackRoleArn,
-} from '../../lib/names.ts';
+} from '../../lib/model/names.ts';
+import { allowed, type PolicyStatement, policy } from '../../lib/model/policy.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 export interface OperatorPolicyOptions {

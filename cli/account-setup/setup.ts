@@ -2,8 +2,8 @@
 
 import { STS } from '@aws-sdk/client-sts';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { policy } from '../../lib/machine/policy.ts';
-import { boundaryArn } from '../../lib/names.ts';
+import { boundaryArn } from '../../lib/model/names.ts';
+import { policy } from '../../lib/model/policy.ts';
 import type { AssembledStack, StackResource } from '../topology/assembly.ts';
 import { type Advice, type BootstrapState, readBootstrap } from './bootstrap.ts';
 import { bootstrapArguments, bootstrapShellCommand, executionPolicies } from './bootstrap-command.ts';

@@ -1,6 +1,6 @@
 /** Finds changes of IAM resources, usually by an Aspect, that the generated policies cannot follow. */
 
-import { roleNamePrefix } from '../../lib/names.ts';
+import { roleNamePrefix } from '../../lib/model/names.ts';
 import { readOptionalJson } from '../project/root.ts';
 import {
   type AssembledStack,

@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
-import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
+import { BEFORE_BAKE_VARIABLE } from '../../lib/model/app-protocol.ts';
 import { neededBakes } from '../images/needed.ts';
 import { loadEnvironment } from '../project/environments.ts';
 import { exitOnError } from '../project/options.ts';

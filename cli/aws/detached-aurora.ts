@@ -4,7 +4,7 @@
  */
 
 import { timeoutOptions } from '../../app/platform/aws/aws.ts';
-import { auroraClusterName } from '../../lib/names.ts';
+import { auroraClusterName } from '../../lib/model/names.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { callRds, type GlobalDatabase, readCluster, readGlobalDatabase } from './rds.ts';

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { withFreePort } from '../../app/box/network/ports.ts';
 import { poll, systemClock } from '../../app/platform/concurrency/waiting.ts';
-import { HTTPS_PORT } from '../../lib/ports.ts';
+import { HTTPS_PORT } from '../../lib/model/ports.ts';
 import { PLUGIN, type SessionTarget, startSession } from './session.ts';
 
 const OPEN_TIMEOUT_MS = 60_000;

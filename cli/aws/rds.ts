@@ -4,7 +4,7 @@ import type { DBCluster, DBInstance, RDS } from '@aws-sdk/client-rds';
 import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import { waitForCondition } from '../../app/platform/concurrency/wait-for-condition.ts';
 import { systemClock } from '../../app/platform/concurrency/waiting.ts';
-import { globalDatabaseName } from '../../lib/names.ts';
+import { globalDatabaseName } from '../../lib/model/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 /** RDS throttles frequent Describe calls. */

@@ -2,7 +2,7 @@
 
 import type { ListObjectVersionsCommandInput, ObjectVersion, S3 } from '@aws-sdk/client-s3';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
-import { BOX_BACKUP_KEY, boxBucketName } from '../../lib/backup/names.ts';
+import { BOX_BACKUP_KEY, boxBucketName } from '../../lib/model/backup-names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { formatBackupTime } from '../cassandra/ring/restore/backup-sets.ts';

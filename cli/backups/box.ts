@@ -3,7 +3,7 @@
 import { ACCOUNTS_NOT_KEPT } from '../../app/box/backup/archive/manifest.ts';
 import type { Output } from '../../app/platform/terminal/output.ts';
 import { tableLines } from '../../app/platform/terminal/table-lines.ts';
-import { secondAccount } from '../../lib/backup/names.ts';
+import { secondAccount } from '../../lib/model/backup-names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

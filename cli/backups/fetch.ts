@@ -13,8 +13,8 @@ import {
   storesInVaults,
   vaultArn,
   vaultName,
-} from '../../lib/backup/names.ts';
-import { stackRoleArn, VOLUME_TAG } from '../../lib/names.ts';
+} from '../../lib/model/backup-names.ts';
+import { stackRoleArn, VOLUME_TAG } from '../../lib/model/names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment, StoreKind } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

@@ -17,7 +17,7 @@ import {
   RETENTION_DAYS,
   storesInVaults,
   vaultName,
-} from '../../lib/backup/names.ts';
+} from '../../lib/model/backup-names.ts';
 import {
   auroraBackupTagValue,
   auroraClusterName,
@@ -27,7 +27,7 @@ import {
   stackName,
   stackRoleArn,
   VOLUME_TAG,
-} from '../../lib/names.ts';
+} from '../../lib/model/names.ts';
 import type { Environment, Region, StoreKind } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { findJava } from '../../app/box/cassandra/java.ts';
-import { CASSANDRA } from '../../lib/image/pins.ts';
+import { CASSANDRA } from '../../lib/model/image/pins.ts';
 import { fetchJars } from '../project/maven-jars.ts';
 import { cacheFolder as cacheFolderOf } from '../project/user-folders.ts';
 

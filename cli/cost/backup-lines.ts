@@ -1,6 +1,6 @@
 /** Prices backups, including their copies in another region or account. */
 
-import { RETENTION_DAYS } from '../../lib/backup/names.ts';
+import { RETENTION_DAYS } from '../../lib/model/backup-names.ts';
 import { asArray, asObject, type Properties, type StackResource } from '../topology/assembly.ts';
 import { AURORA_GB, BACKUP_SIZE_RATIO } from './assumptions.ts';
 import type { CostLine } from './lines.ts';

@@ -4,7 +4,7 @@
  * The `group` values appear in `--json` output and must not change. `groupTitle` returns their display names.
  */
 
-import { NODE_TAG } from '../../lib/names.ts';
+import { NODE_TAG } from '../../lib/model/names.ts';
 import { asArray, asObject, type Properties, type StackResource, tagOf } from '../topology/assembly.ts';
 import { alarmLines } from './alarm-lines.ts';
 import { CONNECTIONS_PER_CAPACITY_UNIT, HANDSHAKE_BYTES, HEALTH_CHECKERS, IMAGE_GB } from './assumptions.ts';

@@ -3,7 +3,7 @@
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import type { Checks } from '../../app/probe/checks/checklist.ts';
-import { stackName } from '../../lib/names.ts';
+import { stackName } from '../../lib/model/names.ts';
 import { hasFailure, hasPassed } from '../smoke-test/checks.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { BadRelease, type Context } from './context.ts';

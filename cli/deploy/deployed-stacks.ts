@@ -7,7 +7,7 @@ import {
   type StackResourceSummary,
 } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { LAYERS } from '../../lib/names.ts';
+import { LAYERS } from '../../lib/model/names.ts';
 import { isSameStack } from '../guard/before-after.ts';
 import { readReferences } from '../guard/stack-references.ts';
 import { type AssembledStack, parseStackName, resourcesOf, type Template } from '../topology/assembly.ts';

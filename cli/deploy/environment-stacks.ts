@@ -12,8 +12,8 @@
 import { CloudFormation, paginateDescribeStacks } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { explain } from '../../app/platform/text/explain.ts';
-import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
+import { BOOTSTRAP_QUALIFIER } from '../../lib/model/app-protocol.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
 import { versionParameterOf } from '../account-setup/bootstrap-stack.ts';

@@ -1,7 +1,7 @@
 /** Finds the reasons for which a deploy stops before it changes anything. */
 
 import { MINUTE_MS } from '../../app/platform/durations.ts';
-import { findDeletionConflict } from '../../lib/lifetime/deletion-passes.ts';
+import { findDeletionConflict } from '../../lib/model/deletion-passes.ts';
 import { explainUncovered } from '../account-setup/deploy-policy.ts';
 import { findingLines } from '../guard/report.ts';
 import { isPassing, judge } from '../guard/verdict.ts';

@@ -3,7 +3,7 @@
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { withClient } from '../../app/platform/aws/aws.ts';
 import { security as securityMigration } from '../../app/storage/cassandra/migrations/0008-security.ts';
-import { boundaryArn } from '../../lib/names.ts';
+import { boundaryArn } from '../../lib/model/names.ts';
 import { requiresBoundary, rolesByBoundary } from '../account-setup/boundary.ts';
 import { deployPolicyArn, readPolicy } from '../account-setup/iam.ts';
 import { readParameter } from '../aws/ssm-parameter.ts';

@@ -2,7 +2,7 @@
 
 import type { AdvancedEventSelector, GetEventSelectorsResponse, Trail } from '@aws-sdk/client-cloudtrail';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { sessionDocumentName } from '../../lib/names.ts';
+import { sessionDocumentName } from '../../lib/model/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Check, checkEach, fault, ok, type Result, warning } from './finding.ts';
 

@@ -1,7 +1,7 @@
 /** The `picl-idp doctor` check that Aurora has the same patch level in both regions, which a managed failover needs. */
 
 import { timeoutOptions } from '../../app/platform/aws/aws.ts';
-import { auroraClusterName } from '../../lib/names.ts';
+import { auroraClusterName } from '../../lib/model/names.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { callRds, readCluster } from '../aws/rds.ts';

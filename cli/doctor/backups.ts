@@ -6,7 +6,7 @@
 import type { BackupClient } from '@aws-sdk/client-backup';
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
-import { BACKUP_AGE_HOURS_MAX, storesInVaults, vaultArn } from '../../lib/backup/names.ts';
+import { BACKUP_AGE_HOURS_MAX, storesInVaults, vaultArn } from '../../lib/model/backup-names.ts';
 import { primaryRegion, servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { listBoxBackups } from '../backups/box-bucket.ts';

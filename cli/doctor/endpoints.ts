@@ -1,7 +1,7 @@
 /** `picl-idp doctor` checks of the VPC endpoints that replace the dbwriters' internet access. */
 
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { endpointsOf, endpointZones } from '../../lib/network/endpoints.ts';
+import { endpointsOf, endpointZones } from '../../lib/model/endpoints.ts';
 import { servingRegions, syncOf, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { type Check, checkEach, fault, ok, type Result, warning } from './finding.ts';

@@ -3,7 +3,7 @@
 import { checkedFetch } from '../../app/probe/checks/requests.ts';
 import { clientOf } from '../../app/probe/checks/tokens.ts';
 import { probeSecretSchema } from '../../app/probe/config.ts';
-import { accountsUrl, tokensUrl } from '../../lib/names.ts';
+import { accountsUrl, tokensUrl } from '../../lib/model/names.ts';
 import { hasProbe, servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { probeSecretOf } from '../aws/secrets/declared-secrets.ts';

@@ -3,8 +3,8 @@
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import type { DBClusterMessage, DBInstanceMessage } from '@aws-sdk/client-rds';
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { BAKE_TAG } from '../../lib/image/image-names.ts';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
+import { BAKE_TAG } from '../../lib/model/image/image-names.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
 import { callRds } from '../aws/rds.ts';
 import { type AssembledStack, asArray, asObject, resourcesOf, tagOf } from '../topology/assembly.ts';
 import { type InstanceGroup, instanceGroups, steadyStateInstances } from '../topology/instance-groups.ts';

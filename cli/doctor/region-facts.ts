@@ -5,7 +5,7 @@
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { BAKING_INSTANCE_TYPES } from '../../lib/image/image-names.ts';
+import { BAKING_INSTANCE_TYPES } from '../../lib/model/image/image-names.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { BAKE_COMMAND, isPlaceholderImage } from '../../regions/baked-images.ts';
 import type { Region } from '../../regions/schema.ts';

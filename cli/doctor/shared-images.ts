@@ -5,7 +5,7 @@
 
 import type { GrantOperation } from '@aws-sdk/client-kms';
 import { awsErrorText, isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { autoScalingRoleArn, SHARED_IMAGE_KEY_ALIAS } from '../../lib/names.ts';
+import { autoScalingRoleArn, SHARED_IMAGE_KEY_ALIAS } from '../../lib/model/names.ts';
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
 import { bakingAccount } from '../../regions/derived.ts';
 import { type Check, type CheckContext, checkEach, type Finding } from './finding.ts';

@@ -7,7 +7,7 @@ import { assertRecordsDatabase } from '../../app/services/syncstorage/mysql/sche
 import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
 import { MysqlUnsupported } from '../../app/storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../app/storage/sql/migrate.ts';
-import { syncClusterName } from '../../lib/names.ts';
+import { syncClusterName } from '../../lib/model/names.ts';
 import { syncNodesOf, syncNodeUrl } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { readCluster } from '../aws/rds.ts';

@@ -3,8 +3,8 @@
 import type { EC2Client, Instance } from '@aws-sdk/client-ec2';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
-import { AURORA_ENGINE } from '../../lib/mysql/engine.ts';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
+import { AURORA_ENGINE } from '../../lib/model/aurora-engine.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
 import { callRds, readCluster } from '../aws/rds.ts';
 import { resourcesOf, type StackResource } from '../topology/assembly.ts';
 import { AURORA_CLUSTER, isSyncStack } from '../topology/stores.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../guard/operator-settings.ts';
 import { createSnapshots, filesBelow } from '../guard/snapshot.ts';
 import { loadEnvironments } from '../project/environments.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { VolumeConfig } from '../../app/cassandra/node/configuration/volume.ts';
-import { NODE_TAG, VOLUME_TAG } from '../../lib/names.ts';
+import { NODE_TAG, VOLUME_TAG } from '../../lib/model/names.ts';
 import { type AssembledStack, asObject, keyOf, resourcesOf, type StackResource, tagOf } from '../topology/assembly.ts';
 import { storeInUse } from '../topology/stores.ts';
 import { extractScript } from '../topology/user-data.ts';

@@ -3,7 +3,7 @@
  * secret already, so the deploy can succeed, and only the next instance fails.
  */
 
-import { SECRET_READER_TAG } from '../../lib/names.ts';
+import { SECRET_READER_TAG } from '../../lib/model/names.ts';
 import { matches } from '../account-setup/policy-document.ts';
 import {
   type AssembledStack,

@@ -5,7 +5,7 @@
 
 import { DescribeImagesCommand, type EC2Client, type Image } from '@aws-sdk/client-ec2';
 import { timeoutOptions } from '../../app/platform/aws/aws.ts';
-import { imageTags, RELEASE_OWNER } from '../../lib/image/image-names.ts';
+import { imageTags, RELEASE_OWNER } from '../../lib/model/image/image-names.ts';
 import type { ImageKind } from '../../regions/derived.ts';
 
 export interface ImageContent {

@@ -19,7 +19,7 @@ import {
   pipelineName,
   RELEASE_OWNER,
   releasePipelineArn,
-} from '../../lib/image/image-names.ts';
+} from '../../lib/model/image/image-names.ts';
 import type { BakeLocation, ImageKind } from '../../regions/derived.ts';
 import { findBakedAmi, type ImageContent } from './amis.ts';
 import { printBakeLog } from './bake-log.ts';

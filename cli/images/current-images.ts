@@ -1,10 +1,10 @@
 /** Computes the content hashes that identify the working tree's AMIs, without building a release. */
 
-import { imagesOf } from '../../lib/image/machine-image.ts';
-import { CASSANDRA } from '../../lib/image/pins.ts';
-import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
-import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
-import { packagedRelease } from '../../lib/package-root.ts';
+import { imagesOf } from '../../lib/model/image/machine-image.ts';
+import { CASSANDRA } from '../../lib/model/image/pins.ts';
+import { RELEASE_ID_CHARACTERS } from '../../lib/model/image/start-image.ts';
+import { packagedRelease } from '../../lib/model/package-root.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import type { ImageKind } from '../../regions/derived.ts';
 import { readImageComponents } from '../../regions/image-components.ts';
 import { readImagePatch } from '../../regions/image-patch.ts';

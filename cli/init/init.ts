@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Output } from '../../app/platform/terminal/output.ts';
-import { PACKAGE_ROOT } from '../../lib/package-root.ts';
+import { PACKAGE_ROOT } from '../../lib/model/package-root.ts';
 import { totalBudgetDollars } from '../../regions/derived.ts';
 import { EnvironmentsWrong, environmentFaults } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';

@@ -4,7 +4,7 @@ import { AutoScaling, type AutoScalingGroup, paginateDescribeAutoScalingGroups }
 import { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { ElasticLoadBalancingV2, type TargetHealthDescription } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
-import { stackName } from '../../lib/names.ts';
+import { stackName } from '../../lib/model/names.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { physicalIds } from '../aws/deployed-stack.ts';
 

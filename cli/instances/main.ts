@@ -4,7 +4,7 @@ import { EC2 } from '@aws-sdk/client-ec2';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/output.ts';
 import { explain } from '../../app/platform/text/explain.ts';
-import { sessionDocumentName } from '../../lib/names.ts';
+import { sessionDocumentName } from '../../lib/model/names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

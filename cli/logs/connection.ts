@@ -12,8 +12,8 @@ import {
   findCredentials,
   type SignRequest,
 } from '../../app/services/log-router/aws-requests.ts';
-import { internalName } from '../../lib/names.ts';
-import { HTTPS_PORT } from '../../lib/ports.ts';
+import { internalName } from '../../lib/model/names.ts';
+import { HTTPS_PORT } from '../../lib/model/ports.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

@@ -1,6 +1,6 @@
 /** Plans what precedes the stacks: the IAM policies, the CDK bootstrap, and the bake of recorded images. */
 
-import { boundaryArn } from '../../lib/names.ts';
+import { boundaryArn } from '../../lib/model/names.ts';
 import { BOUNDARY_FILE } from '../account-setup/boundary.ts';
 import { deployPolicyArn, nameInArn } from '../account-setup/iam.ts';
 import { type AssembledStack, accountAndRegionOf } from '../topology/assembly.ts';

@@ -1,6 +1,6 @@
 /** Plans what the stores need: initialization, migrations, changes to Aurora, a move, and the removal of a region. */
 
-import { auroraClusterName, globalDatabaseName } from '../../lib/names.ts';
+import { auroraClusterName, globalDatabaseName } from '../../lib/model/names.ts';
 import type { StoreKind } from '../../regions/schema.ts';
 import { pairResources } from '../guard/before-after.ts';
 import { listCassandraNodes } from '../guard/cassandra-nodes.ts';

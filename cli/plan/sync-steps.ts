@@ -1,6 +1,6 @@
 /** Plans what Sync storage needs: its initialization, its migrations, and the removal of a node. */
 
-import { syncClusterName } from '../../lib/names.ts';
+import { syncClusterName } from '../../lib/model/names.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
 import { type RetiredNode, retiredSyncNodes } from '../guard/sync-node.ts';
 import { isRetained, resourcesOf } from '../topology/assembly.ts';

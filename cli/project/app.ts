@@ -2,8 +2,8 @@
 
 import { spawnSync } from 'node:child_process';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { BUNDLE_OUR_STACKS } from '../../lib/cdk/protocol.ts';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
+import { BUNDLE_OUR_STACKS } from '../../lib/model/app-protocol.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
 import { isClone, readOptionalJson } from './root.ts';
 
 /** Longer than the launcher's limit, so that the launcher stops a clone's app itself. */

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { PACKAGE_ROOT } from '../../lib/package-root.ts';
+import { PACKAGE_ROOT } from '../../lib/model/package-root.ts';
 
 type Log = (line: string) => void;
 

@@ -11,8 +11,8 @@ import {
 } from '@aws-sdk/client-ec2';
 import { paginateListObjectsV2, S3 } from '@aws-sdk/client-s3';
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
-import { CONTENT_HASH_TAG } from '../../lib/image/image-names.ts';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
+import { CONTENT_HASH_TAG } from '../../lib/model/image/image-names.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
 import { bootstrapName, RECORD_PREFIX } from '../deploy/record.ts';
 
 /** Something that may name images: by AMI id, or by a parameter whose name ends in the content hash. */

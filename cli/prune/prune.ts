@@ -3,7 +3,7 @@
 import { EC2, type Image } from '@aws-sdk/client-ec2';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
-import { IMAGE_TAG, imageTagValue, RELEASE_OWNER } from '../../lib/image/image-names.ts';
+import { IMAGE_TAG, imageTagValue, RELEASE_OWNER } from '../../lib/model/image/image-names.ts';
 import { bakingAccount, IMAGE_KINDS, primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

@@ -4,7 +4,7 @@ import { type Clock, systemClock } from '../../app/platform/concurrency/waiting.
 import type { Output } from '../../app/platform/terminal/output.ts';
 import { tableLines } from '../../app/platform/terminal/table-lines.ts';
 import { explain } from '../../app/platform/text/explain.ts';
-import { regionalName } from '../../lib/names.ts';
+import { regionalName } from '../../lib/model/names.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type RoutingCheck, readRoutingChecks, STATE_TEXTS } from '../aws/health-checks.ts';

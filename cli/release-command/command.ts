@@ -99,7 +99,7 @@ function addPruneCommand(release: Command): void {
 
 /** Passes the project root to a subcommand's action. If the action fails, prints the error and exits. */
 async function runInRoot(release: Command, action: (root: string) => Promise<void>): Promise<void> {
-  const { PACKAGE_ROOT } = await import('../../lib/package-root.ts');
+  const { PACKAGE_ROOT } = await import('../../lib/model/package-root.ts');
   const { findDependentProject } = await import('../project/root.ts');
   await exitOnError(release, action(findDependentProject() ?? PACKAGE_ROOT));
 }

@@ -2,8 +2,8 @@
 
 import type { TargetOptions } from '../../app/cli/dbwriter-target.ts';
 import { pairSecrets } from '../../app/platform/settings/secrets.ts';
-import { internalName, secretReference } from '../../lib/names.ts';
-import { HTTPS_PORT } from '../../lib/ports.ts';
+import { internalName, secretReference } from '../../lib/model/names.ts';
+import { HTTPS_PORT } from '../../lib/model/ports.ts';
 import { servingRegions, servingStore } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import { bootstrapCommand } from '../account-setup/bootstrap-command.ts';
 import { boundaryStatements } from '../account-setup/boundary.ts';
 import { deployPolicy } from '../account-setup/deploy-policy.ts';

@@ -1,7 +1,7 @@
 /** Finds for `picl-idp review` how a change of the application code or of an image recipe reaches the instances. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { IMAGE_TAG } from '../../lib/image/image-names.ts';
+import { IMAGE_TAG } from '../../lib/model/image/image-names.ts';
 import { IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
 import {
   type BeforeAfter,

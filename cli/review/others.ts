@@ -3,7 +3,7 @@
  * no other section reports.
  */
 
-import { ROLE_METADATA } from '../../lib/names.ts';
+import { ROLE_METADATA } from '../../lib/model/names.ts';
 import { pairResources } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import {

@@ -6,7 +6,7 @@ import type { NodeWriter, OperatorWriter } from '../../app/dbwriter-protocol/tab
 import { explain } from '../../app/platform/text/explain.ts';
 import { CheckError } from '../../app/probe/checks/checklist.ts';
 import { checkedFetch, createDispatcher, type UserTarget } from '../../app/probe/checks/requests.ts';
-import { accountsUrl, regionalName, tokensUrl } from '../../lib/names.ts';
+import { accountsUrl, regionalName, tokensUrl } from '../../lib/model/names.ts';
 import { syncNodesOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { runOnBox } from '../remote/box.ts';

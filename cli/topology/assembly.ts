@@ -3,9 +3,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { STACK_LIST_FILE } from '../../lib/cdk/protocol.ts';
-import { BAKE_LOG_PREFIX } from '../../lib/image/image-names.ts';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
+import { STACK_LIST_FILE } from '../../lib/model/app-protocol.ts';
+import { BAKE_LOG_PREFIX } from '../../lib/model/image/image-names.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
 import { explainDummyValues, hasAppDefault, type MissingLookup, missingLookupSchema } from './lookups.ts';
 
 /** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */

@@ -1,6 +1,6 @@
 /** Reads an environment's Auto Scaling groups and launch templates from its CloudFormation templates. */
 
-import { ELASTIC_ADDRESS_TAG, MACHINE_TAG } from '../../lib/names.ts';
+import { ELASTIC_ADDRESS_TAG, MACHINE_TAG } from '../../lib/model/names.ts';
 import {
   type AssembledStack,
   asArray,

@@ -1,6 +1,6 @@
 /** Reads the properties of a template's IAM roles that the generated policies depend on. */
 
-import { ROLE_METADATA } from '../../lib/names.ts';
+import { ROLE_METADATA } from '../../lib/model/names.ts';
 import {
   asArray,
   asObject,

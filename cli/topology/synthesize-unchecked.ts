@@ -6,8 +6,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
-import { ENVIRONMENT_TAG } from '../../lib/names.ts';
-import { PACKAGE_ROOT } from '../../lib/package-root.ts';
+import { ENVIRONMENT_TAG } from '../../lib/model/names.ts';
+import { PACKAGE_ROOT } from '../../lib/model/package-root.ts';
 import { createTopology } from '../../lib/stacks/topology.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { readOptionalJson } from '../project/root.ts';

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { VALIDATION_REPORT_FILE } from '../../lib/cdk/protocol.ts';
+import { VALIDATION_REPORT_FILE } from '../../lib/model/app-protocol.ts';
 import type { AssembledStack } from './assembly.ts';
 
 const violationSchema = z.looseObject({

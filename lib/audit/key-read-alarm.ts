@@ -3,9 +3,9 @@
 import { CfnRule } from 'aws-cdk-lib/aws-events';
 import type { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
+import { secretName } from '../model/names.ts';
+import { secretDeclarations } from '../model/secret-declarations.ts';
 import type { Alarms } from '../monitoring/alarms.ts';
-import { secretName } from '../names.ts';
-import { secretDeclarations } from '../secrets/declarations.ts';
 
 /** Long enough to include a data point that arrives late. */
 const PERIOD_SECONDS = 300;

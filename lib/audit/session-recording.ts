@@ -4,7 +4,7 @@ import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { CfnDocument } from 'aws-cdk-lib/aws-ssm';
 import { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
-import { sessionDocumentName, sessionLogName } from '../names.ts';
+import { sessionDocumentName, sessionLogName } from '../model/names.ts';
 import { retainWith } from '../retention.ts';
 
 /** As long as the trail, which records who started each session. */

@@ -4,8 +4,8 @@ import { CfnTrail } from 'aws-cdk-lib/aws-cloudtrail';
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { LogArchive } from '../logs/log-archive.ts';
-import { allowedTo } from '../machine/policy.ts';
-import { trailBucketName, trailName } from '../names.ts';
+import { trailBucketName, trailName } from '../model/names.ts';
+import { allowedTo } from '../model/policy.ts';
 
 const CLOUDTRAIL = { Service: 'cloudtrail.amazonaws.com' };
 

@@ -7,10 +7,10 @@ import { Construct } from 'constructs';
 import { hasStore, isWitness } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { accountDecides, allowed, assumedBy, policy } from '../machine/policy.ts';
-import { auroraBackupTagValue, auroraClusterName, BACKUP_TAG } from '../names.ts';
+import { copyVaultArns, vaultArn } from '../model/backup-names.ts';
+import { auroraBackupTagValue, auroraClusterName, BACKUP_TAG } from '../model/names.ts';
+import { accountDecides, allowed, assumedBy, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
-import { copyVaultArns, vaultArn } from './names.ts';
 import { copiesInto, createDailyPlan, createVault } from './vault.ts';
 
 export function isAuroraCopied(environment: Environment, region: Region): boolean {

@@ -5,10 +5,10 @@ import { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { accountItself, allowedTo, type PolicyStatement, policy } from '../machine/policy.ts';
-import { roleNamePrefix, stackRoleArn } from '../names.ts';
+import { BOX_BACKUP_KEY, boxBucketName, RETENTION_DAYS } from '../model/backup-names.ts';
+import { roleNamePrefix, stackRoleArn } from '../model/names.ts';
+import { accountItself, allowedTo, type PolicyStatement, policy } from '../model/policy.ts';
 import { retainWith } from '../retention.ts';
-import { BOX_BACKUP_KEY, boxBucketName, RETENTION_DAYS } from './names.ts';
 
 /** What a box does with its backup object. It cannot delete a version. */
 export const BOX_BACKUP_ACTIONS = ['s3:AbortMultipartUpload', 's3:GetObject', 's3:GetObjectVersion', 's3:PutObject'];

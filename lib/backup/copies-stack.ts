@@ -6,12 +6,12 @@ import { CfnKey } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { accountDecides, allowed, assumedBy, policy } from '../machine/policy.ts';
+import { fetchRoleName, secondAccount, storesInVaults, vaultArn } from '../model/backup-names.ts';
+import { pascal } from '../model/names.ts';
+import { accountDecides, allowed, assumedBy, policy } from '../model/policy.ts';
 import { KEEP_KEY_ENABLED } from '../mysql/aurora.ts';
-import { pascal } from '../names.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 import { BoxBucket } from './box-bucket.ts';
-import { fetchRoleName, secondAccount, storesInVaults, vaultArn } from './names.ts';
 import { copiesInto, createVault, sharesKeyWithBackup } from './vault.ts';
 
 /**

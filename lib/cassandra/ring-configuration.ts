@@ -3,8 +3,8 @@
 import { CfnAssociation, CfnDocument } from 'aws-cdk-lib/aws-ssm';
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { allowed, type PolicyStatement } from '../machine/policy.ts';
-import { ec2Arn } from '../names.ts';
+import { ec2Arn } from '../model/names.ts';
+import { allowed, type PolicyStatement } from '../model/policy.ts';
 
 /** The command that reverts the drift. It reads the settings that the instance's user data wrote at first boot. */
 const REVERT_DRIFT_COMMAND =

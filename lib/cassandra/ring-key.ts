@@ -5,8 +5,8 @@ import { Construct } from 'constructs';
 import { isWitness } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { sharesKeyWithBackup } from '../backup/vault.ts';
-import { accountDecides, type PolicyStatement, policy } from '../machine/policy.ts';
-import { autoScalingRoleArn, ringKeyAlias } from '../names.ts';
+import { autoScalingRoleArn, ringKeyAlias } from '../model/names.ts';
+import { accountDecides, type PolicyStatement, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 
 export interface RingKeyProps {

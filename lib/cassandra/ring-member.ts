@@ -6,18 +6,18 @@ import { Duration } from 'aws-cdk-lib';
 import { CfnNetworkInterface } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
-import type { StartImage } from '../image/start-image.ts';
 import { keyValues } from '../key-values.ts';
-import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { attachesToItself, StatefulMachine } from '../machine/stateful-machine.ts';
-import { ec2Arn, NODE_TAG, ringNodeHost } from '../names.ts';
+import type { StartImage } from '../model/image/start-image.ts';
+import { ec2Arn, NODE_TAG, ringNodeHost } from '../model/names.ts';
+import { allowed, type PolicyStatement } from '../model/policy.ts';
+import { ringNodeSize, zoneOf } from '../model/ring-plan.ts';
 import { addRecord } from '../network/records.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import type { SecurityGroup } from '../network/security-group.ts';
 import { retainWith } from '../retention.ts';
 import { readsSecrets } from '../services/reads-secrets.ts';
 import { DATA_FOLDER, ringNodeSettings } from './ring-node-settings.ts';
-import { ringNodeSize, zoneOf } from './ring-plan.ts';
 
 const INTERFACE_TAG = 'picl-idp:interface';
 

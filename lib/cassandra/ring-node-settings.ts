@@ -3,9 +3,9 @@
 import { readCassandraNodeConfig } from '../../app/cassandra/node/config.ts';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
 import { checkedSettings, type Settings } from '../machine/user-data.ts';
-import { secretReference } from '../names.ts';
-import { CQL_PORT, HEALTH_PORT, JMX_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../ports.ts';
-import { dataCentreOf, ringPlan, zoneOf } from './ring-plan.ts';
+import { secretReference } from '../model/names.ts';
+import { CQL_PORT, HEALTH_PORT, JMX_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../model/ports.ts';
+import { dataCentreOf, ringPlan, zoneOf } from '../model/ring-plan.ts';
 
 /** The mount point of the data volume, which the Cassandra image prepares. */
 export const DATA_FOLDER = '/var/lib/cassandra';

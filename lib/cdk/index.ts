@@ -8,12 +8,17 @@ import { type Environments, readEnvironments, readEnvironmentsWithoutImages } fr
 import { readImageComponents } from '../../regions/image-components.ts';
 import { readImagePatch } from '../../regions/image-patch.ts';
 import { NO_RECORDED_IMAGES, readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
-import { packagedRelease } from '../package-root.ts';
+import {
+  environmentsToSynthesize,
+  REPORT_VARIABLE,
+  removeValidationReport,
+  STACK_LIST_FILE,
+} from '../model/app-protocol.ts';
+import { packagedRelease } from '../model/package-root.ts';
 import { BaseStack, useSeparateBootstrap } from '../stacks/base-stack.ts';
 import { RegionStack } from '../stacks/region-stack.ts';
 import { createTopology } from '../stacks/topology.ts';
 import { type EnvironmentProps, withDefaults } from './defaults.ts';
-import { environmentsToSynthesize, REPORT_VARIABLE, removeValidationReport, STACK_LIST_FILE } from './protocol.ts';
 import { type EnvironmentResources, importResources } from './resources.ts';
 
 export type { EnvironmentConfig, EnvironmentProps, RegionProps, ZoneProps } from './defaults.ts';

@@ -12,8 +12,8 @@ import {
 import { Construct } from 'constructs';
 import { acknowledge } from '../acknowledge.ts';
 import { keyValues } from '../key-values.ts';
+import { HTTP_PORT, HTTPS_PORT } from '../model/ports.ts';
 import { allow, INTERNET, type SecurityGroup } from '../network/security-group.ts';
-import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 
 /** TLS 1.2 and 1.3 with forward secrecy, and post-quantum key agreement, so that a future quantum computer cannot read traffic recorded today. */
 const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09';

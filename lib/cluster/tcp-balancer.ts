@@ -6,7 +6,7 @@ import { balancerAddress, type SubnetKind, subnetCidr } from '../../regions/netw
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { keyValues } from '../key-values.ts';
-import { type InternalHost, internalName } from '../names.ts';
+import { type InternalHost, internalName } from '../model/names.ts';
 import { addBalancerRecord } from '../network/records.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { SecurityGroup } from '../network/security-group.ts';

@@ -6,7 +6,7 @@ import { CfnIPSet, CfnLoggingConfiguration, CfnWebACL, CfnWebACLAssociation } fr
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { HEARTBEAT_PATH } from '../cluster/balancer.ts';
-import { accountItself, allowedTo, policy } from '../machine/policy.ts';
+import { accountItself, allowedTo, policy } from '../model/policy.ts';
 
 const WINDOW_SECONDS = 300;
 /** Request logs identify users, so they are kept only long enough to investigate a recent attack. */

@@ -9,8 +9,8 @@ import { CfnTopic, CfnTopicPolicy } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { addQueueBehindTopic } from '../events/queue-behind-topic.ts';
-import { allowedTo, onlyOverTls, topicPolicy } from '../machine/policy.ts';
-import { bounceQueueName, deadBounceQueueName } from '../names.ts';
+import { bounceQueueName, deadBounceQueueName } from '../model/names.ts';
+import { allowedTo, onlyOverTls, topicPolicy } from '../model/policy.ts';
 import { reusesIdentity } from '../services/sends-mail.ts';
 
 const DKIM_TTL_SECONDS = '1800';

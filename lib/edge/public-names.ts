@@ -5,9 +5,9 @@ import { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { type Balancer, HEARTBEAT_PATH } from '../cluster/balancer.ts';
-import { regionalName } from '../names.ts';
+import { regionalName } from '../model/names.ts';
+import { HTTPS_PORT } from '../model/ports.ts';
 import { addBalancerRecord } from '../network/records.ts';
-import { HTTPS_PORT } from '../ports.ts';
 
 const HEALTH_CHECK_INTERVAL_SECONDS = 10;
 /** A region is marked unhealthy 30 seconds after it stops responding. */

@@ -6,8 +6,8 @@
 import { CfnTopic, CfnTopicPolicy } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { onlyOverTls, policy } from '../machine/policy.ts';
-import { deadEventQueueName, eventQueueName, eventTopicName } from '../names.ts';
+import { deadEventQueueName, eventQueueName, eventTopicName } from '../model/names.ts';
+import { onlyOverTls, policy } from '../model/policy.ts';
 import { addQueueBehindTopic } from './queue-behind-topic.ts';
 
 /**

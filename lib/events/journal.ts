@@ -6,7 +6,7 @@
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
-import { JOURNAL_DAYS, journalName } from '../names.ts';
+import { JOURNAL_DAYS, journalName } from '../model/names.ts';
 import { retainWith } from '../retention.ts';
 
 /**

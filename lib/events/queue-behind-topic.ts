@@ -5,8 +5,8 @@ import { CfnQueue, CfnQueuePolicy } from 'aws-cdk-lib/aws-sqs';
 import type { Construct } from 'constructs';
 import { DAY_SECONDS } from '../../app/platform/durations.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { allowedTo, onlyOverTls, policy } from '../machine/policy.ts';
-import { queueArn } from '../names.ts';
+import { queueArn } from '../model/names.ts';
+import { allowedTo, onlyOverTls, policy } from '../model/policy.ts';
 
 const RETENTION_DAYS = 14;
 const LONG_POLL_SECONDS = 20;

@@ -3,11 +3,11 @@
 import { Construct } from 'constructs';
 import type { Environment, Region, TwoRegions } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import type { StartImage } from '../image/start-image.ts';
 import { createMachineGroup } from '../machine/machine-group.ts';
+import type { StartImage } from '../model/image/start-image.ts';
+import { HTTPS_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { allow, INTERNET, SecurityGroup } from '../network/security-group.ts';
-import { HTTPS_PORT } from '../ports.ts';
 import { readsSecrets } from '../services/reads-secrets.ts';
 
 export interface GeneratorsProps {

@@ -1,8 +1,8 @@
 /** Network access for the Image Builder instances that build (bake) AMIs. */
 
 import { Construct } from 'constructs';
+import { HTTP_PORT, HTTPS_PORT } from '../model/ports.ts';
 import { allow, INTERNET, SecurityGroup } from '../network/security-group.ts';
-import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 
 export interface BakeAccessProps {
   readonly vpcId: string;

@@ -6,11 +6,11 @@ import { CfnDistributionConfiguration, CfnImage, CfnImagePipeline } from 'aws-cd
 import { Construct, type IDependable } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { assumedBy } from '../machine/policy.ts';
+import { imageTags, pipelineName, RELEASE_OWNER } from '../model/image/image-names.ts';
+import { imageParameterName, type MachineImage } from '../model/image/machine-image.ts';
+import { assumedBy } from '../model/policy.ts';
 import { retainWith } from '../retention.ts';
-import { imageTags, pipelineName, RELEASE_OWNER } from './image-names.ts';
 import { ImageRecipe, type ImageRecipeProps } from './image-recipe.ts';
-import { imageParameterName, type MachineImage } from './machine-image.ts';
 
 /** The bake fails unless the new image boots and passes its check within this time. */
 const TEST_TIMEOUT_MINUTES = 60;

@@ -9,9 +9,8 @@ import { AssetHashType } from 'aws-cdk-lib/core';
 import { Construct } from 'constructs';
 import { componentArnIn, type ProjectComponent } from '../../regions/image-components.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { allowed, assumedBy } from '../machine/policy.ts';
 import { ProtectedRole } from '../machine/protected-role.ts';
-import { RELEASE_PARAMETERS } from './component-document.ts';
+import { RELEASE_PARAMETERS } from '../model/image/component-document.ts';
 import {
   BAKE_LOG_PREFIX,
   BAKE_TAG,
@@ -19,8 +18,9 @@ import {
   INSTANCE_PROFILE_POLICIES,
   imageTags,
   pipelineName,
-} from './image-names.ts';
-import type { MachineImage } from './machine-image.ts';
+} from '../model/image/image-names.ts';
+import type { MachineImage } from '../model/image/machine-image.ts';
+import { allowed, assumedBy } from '../model/policy.ts';
 
 const ROOT_DEVICE = '/dev/sda1';
 const LOG_RETENTION_DAYS = 30;

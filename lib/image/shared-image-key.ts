@@ -6,8 +6,8 @@
 import { RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { CfnAlias, CfnKey } from 'aws-cdk-lib/aws-kms';
 import { Construct } from 'constructs';
-import { type PolicyStatement, policy } from '../machine/policy.ts';
-import { autoScalingRoleArn, SHARED_IMAGE_KEY_ALIAS } from '../names.ts';
+import { autoScalingRoleArn, SHARED_IMAGE_KEY_ALIAS } from '../model/names.ts';
+import { type PolicyStatement, policy } from '../model/policy.ts';
 
 export interface SharedImageKeyProps {
   /** The IDs of the accounts that may launch the AMIs. */

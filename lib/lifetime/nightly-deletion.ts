@@ -4,8 +4,8 @@ import { CfnRole } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule, CfnScheduleGroup } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
 import { acknowledge } from '../acknowledge.ts';
-import { allowed, assumedBy, policy } from '../machine/policy.ts';
-import type { DeletionPass } from './deletion-passes.ts';
+import type { DeletionPass } from '../model/deletion-passes.ts';
+import { allowed, assumedBy, policy } from '../model/policy.ts';
 
 const MAX_RETRY_ATTEMPTS = 3;
 const MAX_EVENT_AGE_SECONDS = 600;

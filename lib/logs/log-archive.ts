@@ -4,8 +4,8 @@ import { CfnBucket, CfnBucketPolicy } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { type PolicyStatement, policy } from '../machine/policy.ts';
-import { logArchiveName } from '../names.ts';
+import { logArchiveName } from '../model/names.ts';
+import { type PolicyStatement, policy } from '../model/policy.ts';
 import { retainWith } from '../retention.ts';
 
 /** Logs are kept for thirteen months, which allows year-over-year comparisons. */

@@ -4,10 +4,10 @@ import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { HTTPS_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { allow, type SecurityGroup } from '../network/security-group.ts';
 import { kindCidr } from '../network/subnets.ts';
-import { HTTPS_PORT } from '../ports.ts';
 import { addSearchName } from './search-name.ts';
 
 export interface RemoteSearchProps {

@@ -7,12 +7,12 @@ import { Construct } from 'constructs';
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment, Region, TwoRegions } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { accountItself, allowedTo, policy } from '../machine/policy.ts';
-import { internalName, searchDomainArn, searchDomainName } from '../names.ts';
+import { internalName, searchDomainArn, searchDomainName } from '../model/names.ts';
+import { accountItself, allowedTo, policy } from '../model/policy.ts';
+import { HTTPS_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { allow, SecurityGroup } from '../network/security-group.ts';
 import { kindCidr } from '../network/subnets.ts';
-import { HTTPS_PORT } from '../ports.ts';
 import { retainWith } from '../retention.ts';
 import { addSearchName } from './search-name.ts';
 

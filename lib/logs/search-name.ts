@@ -3,7 +3,7 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
-import { internalName } from '../names.ts';
+import { internalName } from '../model/names.ts';
 import { addRecord } from '../network/records.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 

@@ -5,8 +5,8 @@ import { CfnInstanceProfile } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { SECRET_READER_TAG, sessionLogName } from '../names.ts';
-import { allowed, assumedBy, type PolicyStatement } from './policy.ts';
+import { SECRET_READER_TAG, sessionLogName } from '../model/names.ts';
+import { allowed, assumedBy, type PolicyStatement } from '../model/policy.ts';
 import { ProtectedRole } from './protected-role.ts';
 
 /** The SSM agent's permissions. Session Manager needs no inbound port, SSH key or public address. */

@@ -4,12 +4,12 @@ import { type CfnUpdatePolicy, Stack } from 'aws-cdk-lib';
 import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
-import type { StartImage } from '../image/start-image.ts';
+import type { StartImage } from '../model/image/start-image.ts';
+import type { MachineRole } from '../model/machine-role.ts';
 import type { SecurityGroup } from '../network/security-group.ts';
 import { InstanceRole, type InstanceRoleProps } from './instance-role.ts';
 import { createLaunchTemplate } from './launch-template.ts';
 import { sendsLines } from './log-agent.ts';
-import type { MachineRole } from './machine-role.ts';
 import type { SettingsFile } from './user-data.ts';
 
 /** The health check grace period: twice the time from an instance's launch to its first response. */

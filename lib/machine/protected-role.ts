@@ -3,8 +3,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { CfnManagedPolicy, CfnPolicy, CfnRole, CfnRolePolicy, type CfnRoleProps } from 'aws-cdk-lib/aws-iam';
 import type { Construct, IConstruct } from 'constructs';
-import { journalName, sessionLogName } from '../names.ts';
-import { type PolicyStatement, policy } from './policy.ts';
+import { journalName, sessionLogName } from '../model/names.ts';
+import { type PolicyStatement, policy } from '../model/policy.ts';
 
 /** Those of every environment, because environments can share an account. */
 const LOG_GROUPS = [journalName({ name: '*' }), sessionLogName({ name: '*' })];

@@ -6,7 +6,7 @@ import { Construct } from 'constructs';
 import { MINUTE_SECONDS } from '../../app/platform/durations.ts';
 import { regionOfArn } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { clearsWithoutFix, isUrgent } from '../internal/alarm-urgency.ts';
+import { clearsWithoutFix, isUrgent } from './alarm-urgency.ts';
 import { runbookLink } from './runbook.ts';
 
 const WARM_UP = { warmUpPeriodDurationInMinutes: 15, onlyStartEvaluatingAfterWarmUpPeriodEnds: true };

@@ -7,7 +7,7 @@ import { CERTIFICATE_DAYS_MIN } from '../../app/cassandra/node/config.ts';
 import { HOUR_SECONDS } from '../../app/platform/durations.ts';
 import { syncNodesOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { metricsNamespace, pascal } from '../names.ts';
+import { metricsNamespace, pascal } from '../model/names.ts';
 import type { Alarms, Metric } from './alarms.ts';
 
 const FIVE_MINUTES_SECONDS = 300;

@@ -4,8 +4,8 @@ import { HOUR_SECONDS } from '../../app/platform/durations.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { MYSQL_CONNECTIONS_MAX } from '../../regions/rules/store.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { metricsNamespace } from '../model/names.ts';
 import type { Aurora } from '../mysql/aurora.ts';
-import { metricsNamespace } from '../names.ts';
 import type { AlarmProps, Alarms, Metric } from './alarms.ts';
 
 /** Writes get 503 once a reader is this far behind. */

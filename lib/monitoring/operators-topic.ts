@@ -2,7 +2,7 @@
 
 import { CfnSubscription, CfnTopic, CfnTopicPolicy } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
-import { allowedTo, onlyOverTls, topicPolicy } from '../machine/policy.ts';
+import { allowedTo, onlyOverTls, topicPolicy } from '../model/policy.ts';
 
 export interface OperatorsTopicProps {
   readonly account: string;

@@ -2,7 +2,7 @@
 
 import { PROBE_INTERVAL_MINUTES, PROBE_METRIC } from '../../app/probe/config.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { metricsNamespace } from '../names.ts';
+import { metricsNamespace } from '../model/names.ts';
 import type { Alarms } from './alarms.ts';
 
 /** The alarm fires once this many intervals have had no successful run. */

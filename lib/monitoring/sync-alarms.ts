@@ -2,8 +2,8 @@
 
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { Balancer } from '../cluster/balancer.ts';
+import { metricsNamespace } from '../model/names.ts';
 import type { Aurora } from '../mysql/aurora.ts';
-import { metricsNamespace } from '../names.ts';
 import type { Alarms } from './alarms.ts';
 import { instanceAlarms } from './mysql-alarms.ts';
 import { addCertificateAlarm } from './service-alarms.ts';

@@ -17,13 +17,13 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import type { SyncDatabase } from '../../regions/shape.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { sharesKeyWithBackup } from '../backup/vault.ts';
-import { accountDecides, type PolicyStatement, policy } from '../machine/policy.ts';
-import { auroraClusterName, globalDatabaseName, syncClusterName } from '../names.ts';
+import { AURORA_ENGINE, RDS_CA } from '../model/aurora-engine.ts';
+import { auroraClusterName, globalDatabaseName, syncClusterName } from '../model/names.ts';
+import { accountDecides, type PolicyStatement, policy } from '../model/policy.ts';
+import { MYSQL_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { SecurityGroup } from '../network/security-group.ts';
-import { MYSQL_PORT } from '../ports.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
-import { AURORA_ENGINE, RDS_CA } from './engine.ts';
 
 /** Storage spans three zones by itself. The second instance takes over faster than a new one could start. */
 const INSTANCES = 2;

@@ -6,7 +6,7 @@ import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { allowed, assumedBy, policy } from '../machine/policy.ts';
+import { allowed, assumedBy, policy } from '../model/policy.ts';
 
 const RETENTION_DAYS = 30;
 

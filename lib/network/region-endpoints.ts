@@ -5,9 +5,9 @@ import { Construct } from 'constructs';
 import { isWitness } from '../../regions/derived.ts';
 import type { SubnetKind } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { allowedTo, policy } from '../machine/policy.ts';
-import { logArchiveName } from '../names.ts';
-import { endpointsOf, endpointZones } from './endpoints.ts';
+import { endpointsOf, endpointZones } from '../model/endpoints.ts';
+import { logArchiveName } from '../model/names.ts';
+import { allowedTo, policy } from '../model/policy.ts';
 import type { RegionNetwork } from './region-network.ts';
 import { SecurityGroup } from './security-group.ts';
 

@@ -19,7 +19,7 @@ import { Construct } from 'constructs';
 import { type SubnetKind, subnetCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region, Zone } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { internalZoneName } from '../names.ts';
+import { internalZoneName } from '../model/names.ts';
 import { type Reach, subnetKinds } from './subnets.ts';
 
 const ANY_IPV4 = '0.0.0.0/0';

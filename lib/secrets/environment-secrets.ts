@@ -9,10 +9,10 @@ import { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { keyValues } from '../key-values.ts';
-import { NODE_TAG, type SecretName, secretName } from '../names.ts';
+import { NODE_TAG, type SecretName, secretName } from '../model/names.ts';
+import { type SecretDeclaration, secretDeclarations } from '../model/secret-declarations.ts';
+import { secretPolicy } from '../model/secret-policy.ts';
 import { retainWith } from '../retention.ts';
-import { type SecretDeclaration, secretDeclarations } from './declarations.ts';
-import { secretPolicy } from './secret-policy.ts';
 
 export interface EnvironmentSecretsProps {
   readonly environment: Environment;

@@ -8,8 +8,8 @@ import { CfnAlias, CfnKey, CfnReplicaKey } from 'aws-cdk-lib/aws-kms';
 import { Construct } from 'constructs';
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { accountDecides, policy } from '../machine/policy.ts';
-import { idpKeyAlias, pascal } from '../names.ts';
+import { idpKeyAlias, pascal } from '../model/names.ts';
+import { accountDecides, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 
 export interface IdpKeysProps {

@@ -3,8 +3,8 @@
 import { hasGenerators, isSignUpOpen } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { Settings } from '../machine/user-data.ts';
-import { secretReference } from '../names.ts';
-import { CQL_PORT, MACHINES_PORT } from '../ports.ts';
+import { secretReference } from '../model/names.ts';
+import { CQL_PORT, MACHINES_PORT } from '../model/ports.ts';
 
 /** A service's listen address and the TLS certificate that its instance generates at boot. */
 export function listenSettings(role: string): Record<string, string | number> {

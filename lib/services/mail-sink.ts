@@ -10,13 +10,13 @@ import { balancerAddress, subnetCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { TcpBalancer } from '../cluster/tcp-balancer.ts';
-import type { StartImage } from '../image/start-image.ts';
 import { createMachineGroup, oldMachineFirst } from '../machine/machine-group.ts';
 import { checkedSettings } from '../machine/user-data.ts';
+import type { StartImage } from '../model/image/start-image.ts';
+import { HTTPS_PORT, INBOX_PORT, SMTP_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { allow, SecurityGroup } from '../network/security-group.ts';
 import { kindCidr } from '../network/subnets.ts';
-import { HTTPS_PORT, INBOX_PORT, SMTP_PORT } from '../ports.ts';
 
 const INSTANCE_TYPE = 't4g.small';
 const SETTINGS = {

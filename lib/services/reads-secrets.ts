@@ -1,8 +1,8 @@
 /** The IAM statement that grants read access to named secrets. */
 
 import type { Environment, Region } from '../../regions/schema.ts';
-import { allowed, type PolicyStatement } from '../machine/policy.ts';
-import { type SecretName, secretArn } from '../names.ts';
+import { type SecretName, secretArn } from '../model/names.ts';
+import { allowed, type PolicyStatement } from '../model/policy.ts';
 
 export function readsSecrets(
   environment: Environment,

@@ -1,9 +1,9 @@
 /** Permissions and settings for sending email through SES and reading bounce and complaint notifications. */
 
 import type { Environment, Region } from '../../regions/schema.ts';
-import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import type { Settings } from '../machine/user-data.ts';
-import { bounceQueueName, queueArn } from '../names.ts';
+import { bounceQueueName, queueArn } from '../model/names.ts';
+import { allowed, type PolicyStatement } from '../model/policy.ts';
 
 /** Returns the IAM statements for sending email. Returns none if the environment sends to a test inbox (`sink`). */
 export function sendsMail(environment: Environment, region: Region): readonly PolicyStatement[] {

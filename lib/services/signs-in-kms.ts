@@ -2,8 +2,8 @@
 
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { allowed, type PolicyStatement } from '../machine/policy.ts';
-import { idpKeyAlias } from '../names.ts';
+import { idpKeyAlias } from '../model/names.ts';
+import { allowed, type PolicyStatement } from '../model/policy.ts';
 
 /**
  * Grants access to all configured keys, including inactive ones, because old instances use their key until they are

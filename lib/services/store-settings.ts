@@ -2,9 +2,15 @@
 
 import { declaredStores, hasGenerators, otherServingRegion, servingStore } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
+import {
+  internalName,
+  MYSQL_DATABASE,
+  regionalDbwriterName,
+  type SecretName,
+  secretReference,
+} from '../model/names.ts';
+import { MYSQL_PORT } from '../model/ports.ts';
 import type { AuroraEndpoints } from '../mysql/aurora.ts';
-import { internalName, MYSQL_DATABASE, regionalDbwriterName, type SecretName, secretReference } from '../names.ts';
-import { MYSQL_PORT } from '../ports.ts';
 import { LOAD_TEST_CONFIRMATIONS_PER_ADDRESS, ringSettings } from './machine-settings.ts';
 
 const PREFIXES = { webhead: 'WEBHEAD', dbwriter: 'DBWRITER', tokenserver: 'TOKENSERVER' } as const;

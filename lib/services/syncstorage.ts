@@ -5,8 +5,8 @@ import { otherSyncNode, type Sync } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { checkedSettings } from '../machine/user-data.ts';
-import { SYNC_DATABASE, secretReference } from '../names.ts';
-import { MYSQL_PORT } from '../ports.ts';
+import { SYNC_DATABASE, secretReference } from '../model/names.ts';
+import { MYSQL_PORT } from '../model/ports.ts';
 import { listenSettings } from './machine-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
 

@@ -2,7 +2,7 @@
 
 import { DefaultStackSynthesizer, Stack, type StackProps } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { BOOTSTRAP_QUALIFIER, BUNDLE_OUR_STACKS } from '../cdk/protocol.ts';
+import { BOOTSTRAP_QUALIFIER, BUNDLE_OUR_STACKS } from '../model/app-protocol.ts';
 
 /** The context that changes these templates. A permissions boundary is deliberately inherited from the app. */
 const CONTEXT = {

@@ -6,9 +6,9 @@
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import { Generators } from '../generators/generators.ts';
-import type { StartImage } from '../image/start-image.ts';
+import type { StartImage } from '../model/image/start-image.ts';
+import { INBOX_PORT, LOG_PORT } from '../model/ports.ts';
 import { allow } from '../network/security-group.ts';
-import { INBOX_PORT, LOG_PORT } from '../ports.ts';
 import { MailSink } from '../services/mail-sink.ts';
 import type { LogsStack } from './logs-stack.ts';
 import type { NetworkStack } from './network-stack.ts';

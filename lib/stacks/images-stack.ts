@@ -4,8 +4,8 @@ import type { Construct } from 'constructs';
 import { imageKinds } from '../../regions/derived.ts';
 import { BakeAccess } from '../image/bake-access.ts';
 import { BakedImage } from '../image/image-build.ts';
-import { IMAGE_IDS } from '../image/image-names.ts';
-import type { Images } from '../image/machine-image.ts';
+import { IMAGE_IDS } from '../model/image/image-names.ts';
+import type { Images } from '../model/image/machine-image.ts';
 import type { NetworkStack } from './network-stack.ts';
 import { RegionStack, type RegionStackProps } from './region-stack.ts';
 

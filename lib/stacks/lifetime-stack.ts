@@ -5,8 +5,8 @@
 
 import { CfnOutput, Fn, type Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { deletionPasses } from '../lifetime/deletion-passes.ts';
 import { NightlyDeletion } from '../lifetime/nightly-deletion.ts';
+import { deletionPasses } from '../model/deletion-passes.ts';
 import { RegionStack, type StackPlacement } from './region-stack.ts';
 
 /**

@@ -3,11 +3,11 @@
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import { Trail } from '../audit/trail.ts';
-import type { StartImage } from '../image/start-image.ts';
 import { LogArchive } from '../logs/log-archive.ts';
 import { LogRouters } from '../logs/log-routers.ts';
 import { RemoteSearch } from '../logs/remote-search.ts';
 import { SearchDomain } from '../logs/search-domain.ts';
+import type { StartImage } from '../model/image/start-image.ts';
 import type { NetworkStack } from './network-stack.ts';
 import { RegionStack, type RegionStackProps } from './region-stack.ts';
 

@@ -5,7 +5,7 @@
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { pascal } from '../names.ts';
+import { pascal } from '../model/names.ts';
 import { connectRegions, PeerRoutes, type Side } from '../network/peering.ts';
 import { RegionStack, type RegionStackProps } from './region-stack.ts';
 

@@ -3,7 +3,7 @@
 import type { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { applyAccessControls } from '../access-control.ts';
-import { LAYERS, stackName } from '../names.ts';
+import { LAYERS, stackName } from '../model/names.ts';
 import { applyTags } from '../tags.ts';
 import { BaseStack } from './base-stack.ts';
 

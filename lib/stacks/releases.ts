@@ -12,9 +12,9 @@ import { applyBoundary, applyRoleSettings } from '../access-control.ts';
 import { BakeAccess } from '../image/bake-access.ts';
 import { BakeNetwork } from '../image/bake-network.ts';
 import { ImagePipeline } from '../image/image-build.ts';
-import { IMAGE_IDS } from '../image/image-names.ts';
-import { type Images, imagesOf, type Release } from '../image/machine-image.ts';
 import { SharedImageKey } from '../image/shared-image-key.ts';
+import { IMAGE_IDS } from '../model/image/image-names.ts';
+import { type Images, imagesOf, type Release } from '../model/image/machine-image.ts';
 import { applyTags } from '../tags.ts';
 import { BaseStack } from './base-stack.ts';
 

@@ -4,10 +4,10 @@ import type { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { requireBakingRegions } from '../../regions/image-components.ts';
-import { imagesOf, type Release } from '../image/machine-image.ts';
-import { omitOtherEnvironments, selectedEnvironment } from '../internal/environment-selection.ts';
 import { checkMachinesCanRead } from '../machine/launch-template.ts';
+import { imagesOf, type Release } from '../model/image/machine-image.ts';
 import { BoxStack } from './box-stack.ts';
+import { omitOtherEnvironments, selectedEnvironment } from './environment-selection.ts';
 import { createReleases } from './releases.ts';
 import { createTwoRegions, type TwoRegionsOptions } from './two-regions.ts';
 

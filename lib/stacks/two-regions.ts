@@ -15,7 +15,7 @@ import {
   witnessRegion,
 } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import { type ImageSources, serviceImage } from '../image/start-image.ts';
+import { type ImageSources, serviceImage } from '../model/image/start-image.ts';
 import { DataStack } from './data-stack.ts';
 import { EdgeStack } from './edge-stack.ts';
 import { GeneratorsStack } from './generators-stack.ts';

@@ -9,7 +9,7 @@ import { MIGRATIONS, migrationChecksum } from '../../app/storage/cassandra/migra
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { pendingMigrations } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
-import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import { createDataFixture } from './create-data-fixture.ts';
 import { createExternalFixture } from './create-external-fixture.ts';
 import { type FixtureStore, fileOf } from './released.ts';

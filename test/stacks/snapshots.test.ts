@@ -7,7 +7,7 @@ import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../../cli/guard/op
 import { createSnapshots, filesBelow } from '../../cli/guard/snapshot.ts';
 import { SETTINGS_SNAPSHOT, SNAPSHOTS } from '../../cli/project/paths.ts';
 import { releaseText } from '../../cli/project/recorded-images.ts';
-import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
 import { projectAssembly } from '../support/topology/assembly.ts';
 

@@ -7,8 +7,8 @@ import { afterAll } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import type { AssembledStack } from '../../cli/topology/assembly.ts';
-import type { StartImage } from '../../lib/image/start-image.ts';
-import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import type { StartImage } from '../../lib/model/image/start-image.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
 

@@ -4,7 +4,7 @@ import { boundaryStatements } from '../../cli/account-setup/boundary.ts';
 import { type AssembledStack, asObject, resourcesOf, type StackResource } from '../../cli/topology/assembly.ts';
 import { readRoles } from '../../cli/topology/roles.ts';
 import { createValueResolver } from '../../cli/topology/values.ts';
-import { BOX_BACKUP_KEY } from '../../lib/backup/names.ts';
+import { BOX_BACKUP_KEY } from '../../lib/model/backup-names.ts';
 import { parseStatements, type Statements } from '../../tools/rehearse/aws/policy.ts';
 import { access, administrator, arnOf, type Caller, policiesIn } from './iam.ts';
 

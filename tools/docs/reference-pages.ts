@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { BOX_OPTIONS } from '../../app/box/options/option-table.ts';
-import { SETTINGS_SCHEMAS } from '../../lib/machine/readable-settings.ts';
+import { SETTINGS_SCHEMAS } from '../../lib/model/readable-settings.ts';
 import { DEFINITION_RULES } from '../../regions/rules.ts';
 import { environmentSchema } from '../../regions/schema.ts';
 import { fieldComments } from './field-comments.ts';

@@ -3,8 +3,8 @@
  * obtains Sync tokens.
  */
 
-import { internalName } from '../../lib/names.ts';
-import { HTTPS_PORT, INBOX_PORT } from '../../lib/ports.ts';
+import { internalName } from '../../lib/model/names.ts';
+import { HTTPS_PORT, INBOX_PORT } from '../../lib/model/ports.ts';
 import { primaryRegion, syncNodeUrl, syncOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Credentials, signUpAndSync } from './journey.ts';

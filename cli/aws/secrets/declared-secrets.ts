@@ -10,8 +10,8 @@ import {
   type SecretName,
   secretName,
   stackName,
-} from '../../../lib/names.ts';
-import { type SecretKind, secretDeclarations } from '../../../lib/secrets/declarations.ts';
+} from '../../../lib/model/names.ts';
+import { type SecretKind, secretDeclarations } from '../../../lib/model/secret-declarations.ts';
 import { primaryRegion, syncNodeUrl } from '../../../regions/derived.ts';
 import type { Environment, RingNode } from '../../../regions/schema.ts';
 

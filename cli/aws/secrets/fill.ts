@@ -17,7 +17,7 @@ import { createPairSecrets } from '../../../app/platform/settings/secrets.ts';
 import { createKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { createKeySet } from '../../../app/services/keysigner/key-set.ts';
 import { mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
-import type { SecretKind } from '../../../lib/secrets/declarations.ts';
+import type { SecretKind } from '../../../lib/model/secret-declarations.ts';
 import { type CaSecret, caSecretSchema, trustedPem } from './ca-secret.ts';
 import { type DeclaredSecret, secretOfKind } from './declared-secrets.ts';
 import { createAuroraLogin, withRdsRoots } from './mysql-login.ts';

@@ -2,7 +2,7 @@
 
 import { randomBytes, X509Certificate } from 'node:crypto';
 import type { MysqlLogin } from '../../../app/storage/mysql/login.ts';
-import { RDS_CA } from '../../../lib/mysql/engine.ts';
+import { RDS_CA } from '../../../lib/model/aurora-engine.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 
 /** RDS allows a master password of 41 characters at most. */

@@ -4,7 +4,7 @@ import type { Snapshot } from '@aws-sdk/client-ec2';
 import * as z from 'zod';
 import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
-import { VOLUME_TAG } from '../../../lib/names.ts';
+import { VOLUME_TAG } from '../../../lib/model/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
 

@@ -17,7 +17,7 @@ import { admissionResult } from '../../../app/cassandra/node/configuration/admit
 import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
 import type { Clock } from '../../../app/platform/concurrency/waiting.ts';
 import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
-import { stackName } from '../../../lib/names.ts';
+import { stackName } from '../../../lib/model/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { CommandFailed, runCommand } from '../../aws/run-command.ts';
 import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-volumes.ts';

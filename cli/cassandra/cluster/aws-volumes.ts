@@ -9,8 +9,8 @@ import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
 import { waitForCondition } from '../../../app/platform/concurrency/wait-for-condition.ts';
 import type { Clock } from '../../../app/platform/concurrency/waiting.ts';
-import { ringNodeSize, zoneOf } from '../../../lib/cassandra/ring-plan.ts';
-import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '../../../lib/names.ts';
+import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '../../../lib/model/names.ts';
+import { ringNodeSize, zoneOf } from '../../../lib/model/ring-plan.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 

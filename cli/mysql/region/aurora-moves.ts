@@ -1,7 +1,7 @@
 /** Asks RDS to move a global database's writer, and waits until it has. Every operation is safe to repeat. */
 
 import { timeoutOptions } from '../../../app/platform/aws/aws.ts';
-import { globalDatabaseName } from '../../../lib/names.ts';
+import { globalDatabaseName } from '../../../lib/model/names.ts';
 import { callRds, type GlobalDatabase, readGlobalDatabase, waitForRds } from '../../aws/rds.ts';
 import type { AuroraAccess } from '../aurora/access.ts';
 

@@ -4,7 +4,7 @@ import type { DBCluster, DBClusterAutomatedBackup, DBClusterSnapshot } from '@aw
 import { isAwsError, timeoutOptions } from '../../../app/platform/aws/aws.ts';
 import type { Output } from '../../../app/platform/terminal/output.ts';
 import { explain } from '../../../app/platform/text/explain.ts';
-import { auroraClusterName, syncClusterName } from '../../../lib/names.ts';
+import { auroraClusterName, syncClusterName } from '../../../lib/model/names.ts';
 import { hasStore, primaryRegion, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';

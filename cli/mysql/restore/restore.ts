@@ -1,7 +1,7 @@
 /** Runs `picl-idp cluster restore`: finds the backup, states the consequences, asks, and replaces the data. */
 
 import type { Totals } from '../../../app/store-move/ports.ts';
-import { journalArn } from '../../../lib/names.ts';
+import { journalArn } from '../../../lib/model/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { confirmByName, type Prompt } from '../../project/this-process.ts';

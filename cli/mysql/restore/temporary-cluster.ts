@@ -3,8 +3,8 @@
 import { timeoutOptions } from '../../../app/platform/aws/aws.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../app/platform/durations.ts';
 import type { MysqlError } from '../../../app/storage/mysql/errors.ts';
-import { AURORA_ENGINE, RDS_CA } from '../../../lib/mysql/engine.ts';
-import { globalDatabaseName } from '../../../lib/names.ts';
+import { AURORA_ENGINE, RDS_CA } from '../../../lib/model/aurora-engine.ts';
+import { globalDatabaseName } from '../../../lib/model/names.ts';
 import { twoRegionsOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { callRds, readCluster, readInstance, waitForRds } from '../../aws/rds.ts';

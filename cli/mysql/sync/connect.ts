@@ -2,8 +2,8 @@
 
 import { type MysqlLogin, mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
-import { SYNC_DATABASE, syncClusterName } from '../../../lib/names.ts';
-import { MYSQL_PORT } from '../../../lib/ports.ts';
+import { SYNC_DATABASE, syncClusterName } from '../../../lib/model/names.ts';
+import { MYSQL_PORT } from '../../../lib/model/ports.ts';
 import { type Sync, syncNodesOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../aws/account.ts';

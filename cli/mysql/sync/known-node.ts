@@ -3,7 +3,7 @@
 import { CloudFormation } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
 import { explain } from '../../../app/platform/text/explain.ts';
-import { stackName } from '../../../lib/names.ts';
+import { stackName } from '../../../lib/model/names.ts';
 import { servingRegions, syncNodesOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { isStackNotFound } from '../../aws/deployed-stack.ts';

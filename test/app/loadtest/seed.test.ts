@@ -10,7 +10,7 @@ import { openSqliteTarget } from '../../../app/loadtest/store/sqlite-target.ts';
 import { openBoxTarget, openDbwriterTarget } from '../../../app/loadtest/store/targets.ts';
 import { readDbwriterConfig } from '../../../app/services/dbwriter/config.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { SMTP_PORT } from '../../../lib/ports.ts';
+import { SMTP_PORT } from '../../../lib/model/ports.ts';
 import { CONTEXT, openEmbeddedBacking, type StoreBacking } from '../../support/store-fixture.ts';
 import { backingOver, memoryCluster } from '../storage/cassandra/test-store.ts';
 import { ACCOUNTS, SECRET, seedInto, serveSeeded } from './seeded-service.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../../cli/account-setup/boundary.ts';
 import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
 import { stacksOf } from '../../../cli/topology/assembly.ts';
-import { policy } from '../../../lib/machine/policy.ts';
+import { policy } from '../../../lib/model/policy.ts';
 import { parseStatements } from '../../../tools/rehearse/aws/policy.ts';
 import { access, administrator, policiesIn } from '../../support/iam.ts';
 import { hardenedStacks, projectStacks } from '../../support/topology/assembly.ts';

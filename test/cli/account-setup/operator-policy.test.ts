@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { operatorPolicy } from '../../../cli/account-setup/operator-policy.ts';
 import { matches } from '../../../cli/account-setup/policy-document.ts';
-import { pascal } from '../../../lib/names.ts';
+import { pascal } from '../../../lib/model/names.ts';
 import packageJson from '../../../package.json' with { type: 'json' };
 import type { AwsCall } from '../../../tools/rehearse/aws/call.ts';
 import { evaluateRequest, parseStatements } from '../../../tools/rehearse/aws/policy.ts';

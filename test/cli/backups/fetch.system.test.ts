@@ -11,7 +11,7 @@ import { type FetchOptions, fetchCopies } from '../../../cli/backups/fetch.ts';
 import { readBackups } from '../../../cli/cassandra/cluster/aws-backups.ts';
 import { backupSets } from '../../../cli/cassandra/ring/restore/backup-sets.ts';
 import { backupCopiesCheck } from '../../../cli/doctor/backups.ts';
-import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
+import { ringPlan } from '../../../lib/model/ring-plan.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';

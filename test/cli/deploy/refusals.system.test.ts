@@ -52,7 +52,7 @@ describe('a box', () => {
       /got sids, allowed: .*quotas/,
     );
 
-    project.edit('lib/machine/policy.ts', (source) => source.replace('Sid: String(index)', "Sid: 'same'"));
+    project.edit('lib/model/policy.ts', (source) => source.replace('Sid: String(index)', "Sid: 'same'"));
     const synth = (...more: string[]) =>
       runIn(project.root, ['cli/picl-idp.ts', 'synth', '--output', 'other', ...more], {
         environment: { CDK_VALIDATION: 'false' },

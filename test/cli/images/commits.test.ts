@@ -3,7 +3,7 @@
 import { beforeAll, expect, test } from '@jest/globals';
 import { cleanSourceCommit, commitsSince } from '../../../cli/images/commits.ts';
 import { releaseLag } from '../../../cli/images/release-lag.ts';
-import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
+import { RELEASE_OF_SOURCES } from '../../../lib/model/readable-settings.ts';
 import type { Environment, RecordedRelease } from '../../../regions/schema.ts';
 import { LOADTEST, PROD } from '../../support/construct-stack.ts';
 import { commit as commitFiles, git, writeFiles } from '../../support/repository.ts';

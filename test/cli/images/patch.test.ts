@@ -8,7 +8,7 @@ import { currentContentHashes } from '../../../cli/images/current-images.ts';
 import { neededBakes } from '../../../cli/images/needed.ts';
 import { recordImages } from '../../../cli/images/record.ts';
 import { releaseCommand } from '../../../cli/release-command/command.ts';
-import { imagesOf } from '../../../lib/image/machine-image.ts';
+import { imagesOf } from '../../../lib/model/image/machine-image.ts';
 import { readImagePatch } from '../../../regions/image-patch.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { tempDir } from '../../support/temp-dir.ts';

@@ -11,7 +11,7 @@ import { HostedZone } from 'aws-cdk-lib/aws-route53';
 import { StringParameter } from 'aws-cdk-lib/aws-ssm';
 import { readAssembly } from '../../../cli/topology/assembly.ts';
 import { synthesizeProject } from '../../../cli/topology/synthesize-now.ts';
-import { STACK_LIST_FILE } from '../../../lib/cdk/protocol.ts';
+import { STACK_LIST_FILE } from '../../../lib/model/app-protocol.ts';
 import { writeAssembly } from '../../support/cli/assembly.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 

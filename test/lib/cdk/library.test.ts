@@ -19,8 +19,8 @@ import { prod } from '../../fixtures/regions/prod.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { stackNamed } from '../../support/topology/assembly.ts';
 
-jest.doMock('../../../lib/package-root.ts', () => ({
-  ...jest.requireActual<object>('../../../lib/package-root.ts'),
+jest.doMock('../../../lib/model/package-root.ts', () => ({
+  ...jest.requireActual<object>('../../../lib/model/package-root.ts'),
   packagedRelease: () => release,
 }));
 const release = { folder: 'app/host/units', contentHash: '0'.repeat(64) };

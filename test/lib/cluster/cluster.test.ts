@@ -5,7 +5,7 @@ import type { Stack } from 'aws-cdk-lib';
 import { Annotations, Match } from 'aws-cdk-lib/assertions';
 import { extractScript } from '../../../cli/topology/user-data.ts';
 import { Cluster, type ClusterPlan } from '../../../lib/cluster/cluster.ts';
-import { allowed } from '../../../lib/machine/policy.ts';
+import { allowed } from '../../../lib/model/policy.ts';
 import { RegionNetwork } from '../../../lib/network/region-network.ts';
 import { SecurityGroup } from '../../../lib/network/security-group.ts';
 import { dbwriterPlan } from '../../../lib/services/dbwriter.ts';

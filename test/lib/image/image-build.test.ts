@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Stack } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { BakedImage, ImagePipeline } from '../../../lib/image/image-build.ts';
-import { imagesOf, type MachineImage } from '../../../lib/image/machine-image.ts';
+import { imagesOf, type MachineImage } from '../../../lib/model/image/machine-image.ts';
 import { emptyApp, LOADTEST } from '../../support/construct-stack.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 

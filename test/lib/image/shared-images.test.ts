@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { Stack } from 'aws-cdk-lib';
-import { imagesOf } from '../../../lib/image/machine-image.ts';
+import { imagesOf } from '../../../lib/model/image/machine-image.ts';
 import { createReleases } from '../../../lib/stacks/releases.ts';
 import { environmentFaults, readEnvironments } from '../../../regions/environments.ts';
 import { FIXTURES } from '../../fixtures/environments.ts';

@@ -1,6 +1,6 @@
 /** A fixture with only the network and logs stacks of one region. */
 
-import type { StartImage } from '../../../lib/image/start-image.ts';
+import type { StartImage } from '../../../lib/model/image/start-image.ts';
 import { LogsStack } from '../../../lib/stacks/logs-stack.ts';
 import { NetworkStack } from '../../../lib/stacks/network-stack.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
-import { isUrgent } from '../../../lib/internal/alarm-urgency.ts';
+import { isUrgent } from '../../../lib/monitoring/alarm-urgency.ts';
 import { anchorOf } from '../../../lib/monitoring/runbook.ts';
 import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';

@@ -15,7 +15,7 @@ import {
 import { readTopology } from '../../../cli/topology/model.ts';
 import { readResourcePolicies } from '../../../cli/topology/roles.ts';
 import { createValueResolver } from '../../../cli/topology/values.ts';
-import { endpointsOf } from '../../../lib/network/endpoints.ts';
+import { endpointsOf } from '../../../lib/model/endpoints.ts';
 import type { IdpKeys } from '../../../lib/secrets/idp-keys.ts';
 import { keysignerPlan } from '../../../lib/services/keysigner.ts';
 import { SecretsStack } from '../../../lib/stacks/secrets-stack.ts';

@@ -5,7 +5,7 @@ import { environmentTarget } from '../../../cli/cassandra/cluster/environment-ta
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { dataLostWith } from '../../../cli/guard/stateful.ts';
 import { keyOf, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
-import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
+import { ringPlan } from '../../../lib/model/ring-plan.ts';
 import { environmentFaults } from '../../../regions/environments.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { generateDocuments } from '../../../tools/docs/documents.ts';

@@ -6,7 +6,7 @@ import { allowsPort } from '../../../cli/topology/flows.ts';
 import { type ResolvedInstanceGroup, roleOfProfile } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import { type Endpoint, internetAccessOf } from '../../../cli/topology/network.ts';
-import { ENDPOINTS, type EndpointRow, endpointsOf } from '../../../lib/network/endpoints.ts';
+import { ENDPOINTS, type EndpointRow, endpointsOf } from '../../../lib/model/endpoints.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
 import { roleOf, servicesCalled } from '../../support/topology/calls.ts';

@@ -1,7 +1,7 @@
 /** A two-region environment in Europe that shares no value with `regions/`. */
 
 import { type AssembledStack, readAssembly } from '../../../cli/topology/assembly.ts';
-import { imagesOf } from '../../../lib/image/machine-image.ts';
+import { imagesOf } from '../../../lib/model/image/machine-image.ts';
 import { createTwoRegions } from '../../../lib/stacks/two-regions.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';
 import { emptyApp } from '../../support/construct-stack.ts';

@@ -1,7 +1,7 @@
 /** What a load test needs to know about an environment whose services use Aurora MySQL. */
 
 import { readCluster, readGlobalDatabase } from '../../../cli/aws/rds.ts';
-import { auroraClusterName } from '../../../lib/names.ts';
+import { auroraClusterName } from '../../../lib/model/names.ts';
 import { primaryRegion, servingStore, twoRegionsOf } from '../../../regions/derived.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';
 import type { MeteredInstance } from './cpu.ts';

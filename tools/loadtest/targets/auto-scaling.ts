@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import sdk from '@aws-sdk/client-auto-scaling';
 import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws/aws.ts';
-import { stackName } from '../../../lib/names.ts';
+import { stackName } from '../../../lib/model/names.ts';
 import { primaryRegion, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { eventually } from '../../waiting.ts';

@@ -4,7 +4,7 @@
  */
 
 import { parseServiceUrl } from '../../../app/cli/options.ts';
-import { regionalName } from '../../../lib/names.ts';
+import { regionalName } from '../../../lib/model/names.ts';
 import { loadEnvironmentsWithoutImages } from '../../../regions/environments.ts';
 import { environmentTarget } from './environment.ts';
 import { type BoxOptions, boxTarget, urlTarget } from './local.ts';

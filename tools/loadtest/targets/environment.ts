@@ -7,9 +7,9 @@ import { addNode } from '../../../app/cli/assignments/nodes.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { requireAccount } from '../../../cli/aws/account.ts';
 import { reachDbwriters } from '../../../cli/remote/dbwriters.ts';
-import { findDeletionConflict } from '../../../lib/lifetime/deletion-passes.ts';
-import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
-import { INBOX_PORT } from '../../../lib/ports.ts';
+import { findDeletionConflict } from '../../../lib/model/deletion-passes.ts';
+import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/model/names.ts';
+import { INBOX_PORT } from '../../../lib/model/ports.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import {
   isSignUpOpen,

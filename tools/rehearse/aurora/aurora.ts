@@ -2,7 +2,7 @@
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MYSQL_PORT } from '../../../lib/ports.ts';
+import { MYSQL_PORT } from '../../../lib/model/ports.ts';
 import type { Operations } from '../aws/api-proxy.ts';
 import { AwsApiError } from '../aws/response.ts';
 import { raiseProcessPriority } from '../instances/cpu-priority.ts';

@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { COLLATION } from '../../../app/storage/mysql/server-check.ts';
 import { query, type Row } from '../../../app/store-move/sql/export.ts';
-import { MYSQL_DATABASE } from '../../../lib/names.ts';
+import { MYSQL_DATABASE } from '../../../lib/model/names.ts';
 import type { Moto } from '../../moto/moto.ts';
 import type { Operations } from '../aws/api-proxy.ts';
 import { type AwsCall, stringParameter } from '../aws/call.ts';

@@ -6,7 +6,7 @@
 import { bootstrapQualifier } from '../../../cli/account-setup/bootstrap.ts';
 import { nameInArn } from '../../../cli/account-setup/iam.ts';
 import { operatorPolicy } from '../../../cli/account-setup/operator-policy.ts';
-import { assumedBy } from '../../../lib/machine/policy.ts';
+import { assumedBy } from '../../../lib/model/policy.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { EmulatedAccount } from '../types.ts';
 import type { ApiProxyDeps, Operation } from './api-proxy.ts';

@@ -9,7 +9,7 @@ import { mkdir, rename, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { sampledRanges } from '../../../app/host/boot/blank-device.ts';
-import { VOLUME_TAG } from '../../../lib/names.ts';
+import { VOLUME_TAG } from '../../../lib/model/names.ts';
 import type { EmulatedAccount } from '../types.ts';
 import { runOnHost } from './command.ts';
 

@@ -3,7 +3,7 @@
  * hold all data. An optional third region, the witness, holds only the claims (globally unique rows).
  */
 
-import { CQL_PORT, HEALTH_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../../../lib/ports.ts';
+import { CQL_PORT, HEALTH_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../../../lib/model/ports.ts';
 
 export interface TestNode {
   /** The node's name, as on AWS: ring-1, ring-2 and so on. */

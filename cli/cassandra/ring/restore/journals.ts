@@ -13,7 +13,7 @@ import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/eve
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { toJournalEntries } from '../../../../app/storage/journal/entries.ts';
 import { JOURNAL_READER, openJournal } from '../../../../app/storage/journal/journal.ts';
-import { JOURNAL_DAYS } from '../../../../lib/names.ts';
+import { JOURNAL_DAYS } from '../../../../lib/model/names.ts';
 import type { ClusterTarget } from '../../cluster/target.ts';
 import type { NodeProblem } from '../status/needs.ts';
 import { withStore } from './operator-store.ts';

@@ -35,7 +35,7 @@ import { explain } from '../../../../app/platform/text/explain.ts';
 import { openAwsHosts } from '../../../../cli/cassandra/cluster/aws-hosts.ts';
 import { environmentTarget } from '../../../../cli/cassandra/cluster/environment-target.ts';
 import type { ClusterTarget } from '../../../../cli/cassandra/cluster/target.ts';
-import { ringKeyAlias } from '../../../../lib/names.ts';
+import { ringKeyAlias } from '../../../../lib/model/names.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../tools/moto/moto.ts';
 import { smallEnvironment } from '../../../support/cli/environment.ts';
 

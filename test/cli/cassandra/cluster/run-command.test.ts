@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openAwsHosts } from '../../../../cli/cassandra/cluster/aws-hosts.ts';
-import { ringPlan } from '../../../../lib/cassandra/ring-plan.ts';
+import { ringPlan } from '../../../../lib/model/ring-plan.ts';
 import { smallEnvironment } from '../../../support/cli/environment.ts';
 
 const TEST = smallEnvironment('test');

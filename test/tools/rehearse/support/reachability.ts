@@ -2,7 +2,7 @@
  * Static reachability analysis on the rehearsal's network model. It checks DNS, listeners, routes and security groups.
  */
 
-import { MYSQL_PORT } from '../../../../lib/ports.ts';
+import { MYSQL_PORT } from '../../../../lib/model/ports.ts';
 import { covers, prefixLength } from '../../../../regions/cidr.ts';
 import { readAuroraClusters } from '../../../../tools/rehearse/aurora/declared.ts';
 import { type DnsConfig, readDnsConfig } from '../../../../tools/rehearse/dns/declared.ts';

@@ -1,10 +1,11 @@
 /** Locates this package's own files, wherever it is installed and whatever the working directory is. */
 
 import { readFileSync } from 'node:fs';
+import { findPackageJSON } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** This file and the CommonJS bundles that contain it, in `.build` and `package-dist`, are all one level below the root. */
-export const PACKAGE_ROOT: string = dirname(import.meta.dirname ?? __dirname);
+/** This file also runs as part of the CommonJS bundles in `.build` and `package-dist`. */
+export const PACKAGE_ROOT: string = dirname(String(findPackageJSON('./', import.meta.filename ?? __filename)));
 
 /** What the `prepare` script writes, relative to the root. A clone does not need it. */
 export const BUILT_FOLDER = 'package-dist';

@@ -9,7 +9,7 @@ import {
   bakedServiceImage,
   imageOfNode,
   NOT_BAKED_IMAGE_ID,
-} from '../../regions/baked-images.ts';
+} from '../../../regions/baked-images.ts';
 import type {
   Environment,
   RecordedImages,
@@ -17,8 +17,8 @@ import type {
   RecordedReleases,
   Region,
   RingNode,
-} from '../../regions/schema.ts';
-import { RELEASE_OF_SOURCES } from '../machine/readable-settings.ts';
+} from '../../../regions/schema.ts';
+import { RELEASE_OF_SOURCES } from '../readable-settings.ts';
 import { type Images, imageParameterName, type MachineImage } from './machine-image.ts';
 
 /** The length of a release ID, which is a prefix of the release's hash. */

@@ -1,9 +1,9 @@
 /** The resource policy of a secret, which denies access to every principal that the environment does not name. */
 
 import type { Environment } from '../../regions/schema.ts';
-import { type PolicyStatement, policy } from '../machine/policy.ts';
-import { roleNamePrefix, SECRET_READER_TAG, stackRoleArn } from '../names.ts';
-import type { SecretDeclaration } from './declarations.ts';
+import { roleNamePrefix, SECRET_READER_TAG, stackRoleArn } from './names.ts';
+import { type PolicyStatement, policy } from './policy.ts';
+import type { SecretDeclaration } from './secret-declarations.ts';
 
 /** The statement from which `picl-idp deploy` reads who may use the secrets. */
 export const READERS_SID = 'DenyReadsByOtherPrincipals';

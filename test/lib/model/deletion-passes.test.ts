@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { type DeletableStack, deletionPasses } from '../../../lib/lifetime/deletion-passes.ts';
+import { type DeletableStack, deletionPasses } from '../../../lib/model/deletion-passes.ts';
 
 const STACKS: readonly DeletableStack[] = [
   { name: 'lifetime', needs: [] },

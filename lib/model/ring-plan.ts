@@ -5,7 +5,7 @@
 
 import { isWitness, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region, RingNode, Zone } from '../../regions/schema.ts';
-import { CQL_PORT } from '../ports.ts';
+import { CQL_PORT } from './ports.ts';
 
 /** The replication factor in the witness region, which has one node. */
 const WITNESS_REPLICAS = 1;

@@ -4,9 +4,9 @@ import { Aspects, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { EnvironmentsWrong } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { ENVIRONMENT_TAG } from '../names.ts';
-import { BaseStack } from '../stacks/base-stack.ts';
-import { RegionStack } from '../stacks/region-stack.ts';
+import { ENVIRONMENT_TAG } from '../model/names.ts';
+import { BaseStack } from './base-stack.ts';
+import { RegionStack } from './region-stack.ts';
 
 /**
  * Returns the environment that the context selects. The context key is the name of the stacks' tag.

@@ -18,7 +18,7 @@ import { TOKENSERVER_SETTINGS } from '../../app/services/tokenserver/config.ts';
 import { WEBHEAD_SETTINGS } from '../../app/services/webhead/config.ts';
 import { MIGRATIONS, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
-import { PACKAGE_ROOT } from '../package-root.ts';
+import { PACKAGE_ROOT } from './package-root.ts';
 
 /** The settings schema of each program, keyed by the name of its settings file. */
 export const SETTINGS_SCHEMAS: Readonly<Record<string, z.ZodObject>> = {

@@ -5,7 +5,7 @@
 import { ZONES_WITHOUT_SES_ENDPOINT } from '../../regions/aws-facts.ts';
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment, Region, TwoRegions, Zone } from '../../regions/schema.ts';
-import type { MachineRole } from '../machine/machine-role.ts';
+import type { MachineRole } from './machine-role.ts';
 
 export interface EndpointRow {
   /** The last part of the endpoint's service name, for example `secretsmanager`. */

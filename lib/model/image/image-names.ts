@@ -3,7 +3,7 @@
  * Cassandra nodes, and `service` for all other instances.
  */
 
-import type { ImageKind } from '../../regions/derived.ts';
+import type { ImageKind } from '../../../regions/derived.ts';
 import type { MachineImage } from './machine-image.ts';
 
 /** An image's owner is the environment that built it, or this value if a release pipeline built it. */

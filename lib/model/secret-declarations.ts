@@ -8,7 +8,7 @@
 
 import { hasGenerators, hasProbe, hasStore, idpKeysInKms, servingRegions, syncOf } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
-import { pascal, type SecretName } from '../names.ts';
+import { pascal, type SecretName } from './names.ts';
 
 /**
  * The type of a secret's value, which determines how `keys init` generates it. A `pair` is a secret that a caller

@@ -4,10 +4,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { componentDocument } from '../../../lib/image/component-document.ts';
-import { imagesOf } from '../../../lib/image/machine-image.ts';
-import { NODE } from '../../../lib/image/pins.ts';
-import { tempDir } from '../../support/temp-dir.ts';
+import { componentDocument } from '../../../../lib/model/image/component-document.ts';
+import { imagesOf } from '../../../../lib/model/image/machine-image.ts';
+import { NODE } from '../../../../lib/model/image/pins.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const RELEASE = { folder: '/nowhere', contentHash: 'ab'.repeat(32) };
 const STEPS_FOLDER = 'lib/image/steps';

@@ -4,8 +4,8 @@
  * keysigners sign certificates, and dbwriters write accounts.
  */
 
-import { primaryRegion } from '../regions/derived.ts';
-import type { Environment, Region, RingNode } from '../regions/schema.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment, Region, RingNode } from '../../regions/schema.ts';
 
 /**
  * Layers group resources by how often they change and what their deletion would lose. A layer may depend only on

@@ -1,11 +1,11 @@
 /** Tests how an instance's AMI and its release are resolved. */
 
 import { describe, expect, test } from '@jest/globals';
-import { imagesOf } from '../../../lib/image/machine-image.ts';
-import { type ImageSources, ringImage, serviceImage } from '../../../lib/image/start-image.ts';
-import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
-import { fixtureEnvironments } from '../../fixtures/environments.ts';
-import { LOADTEST, PROD, regionOf } from '../../support/construct-stack.ts';
+import { imagesOf } from '../../../../lib/model/image/machine-image.ts';
+import { type ImageSources, ringImage, serviceImage } from '../../../../lib/model/image/start-image.ts';
+import { RELEASE_OF_SOURCES } from '../../../../lib/model/readable-settings.ts';
+import { fixtureEnvironments } from '../../../fixtures/environments.ts';
+import { LOADTEST, PROD, regionOf } from '../../../support/construct-stack.ts';
 
 const { recordedImages: recorded, releases } = fixtureEnvironments();
 const built = imagesOf({ folder: '/nowhere', contentHash: 'ab'.repeat(32) });

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ImageKind } from '../../regions/derived.ts';
-import type { ProjectComponent } from '../../regions/image-components.ts';
-import type { ImagePatch } from '../../regions/image-patch.ts';
-import type { Environment } from '../../regions/schema.ts';
+import type { ImageKind } from '../../../regions/derived.ts';
+import type { ProjectComponent } from '../../../regions/image-components.ts';
+import type { ImagePatch } from '../../../regions/image-patch.ts';
+import type { Environment } from '../../../regions/schema.ts';
 import { PACKAGE_ROOT } from '../package-root.ts';
 import { componentDocument, type Step } from './component-document.ts';
 import { BASE_IMAGE, CADDY, CASSANDRA, NODE, ubuntuImage } from './pins.ts';
