@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import type { Output } from '../platform/terminal/output.ts';
+import { formatTime } from '../platform/text/format.ts';
 import { defaultDataFolder, jsonOption } from './options.ts';
 
 interface ResetOptions {
@@ -22,7 +23,6 @@ export function adminCommand(): Command {
 async function resetAdminToken({ data, json }: ResetOptions, output: Output): Promise<void> {
   const { readLocalTarget } = await import('./dbwriter-target.ts');
   const { resetToken } = await import('../box/admin/token-file.ts');
-  const { formatTime } = await import('./accounts/list.ts');
   const { accountsUrl } = await readLocalTarget(data, 'start one with --admin, or pass its folder with --data');
   const { url, expiresAt } = await resetToken(resolve(data), { publicUrl: accountsUrl, now: Date.now() });
   if (json) return output.log(JSON.stringify({ link: url, expiresAt }));

@@ -2,6 +2,7 @@
 
 import Negotiator from 'negotiator';
 import { formatResetOtp } from '../domain/accounts/reset-otp.ts';
+import { formatTime } from '../platform/text/format.ts';
 import type { Mail, NoticeKind, Pairings } from './mail.ts';
 import { isNotice, NOTICE_TEXTS } from './notice-texts.ts';
 
@@ -187,8 +188,7 @@ function textOfKind(mail: Mail, language: MailLanguage): MailText {
 }
 
 function describePairings({ listed, count }: Pairings, more: string): string {
-  const utcMinute = (at: number) => new Date(at).toISOString().slice(0, 16).replace('T', ' ');
-  const entries = listed.map(({ device, at }) => `${device} (${utcMinute(at)} UTC)`);
+  const entries = listed.map(({ device, at }) => `${device} (${formatTime(at)})`);
   if (count > listed.length) entries.push(`${count - listed.length} ${more}`);
   return `${entries.join('; ')}.`;
 }

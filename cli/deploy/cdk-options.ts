@@ -1,6 +1,6 @@
 /** The options of `cdk deploy`, for running it and for printing it in a plan, and a warning about the CDK's tags. */
 
-import { quoteForShell } from '../project/child.ts';
+import { quoteForShell } from '../../app/platform/text/format.ts';
 import { cdkSettingsFiles, readOptionalJson } from '../project/root.ts';
 
 export const CDK_OPTIONS = ['--require-approval', 'never', '--concurrency', '4'];

@@ -22,11 +22,6 @@ export function runCli(cliArguments: readonly string[], log: Log, variables: Nod
   return runNode(`picl-idp ${cliArguments.join(' ')}`, [program, ...cliArguments], log, variables);
 }
 
-/** Quotes an argument of a printed command, if a shell would otherwise change it. */
-export function quoteForShell(word: string): string {
-  return /^[\w:/=.@+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
-
 /** @throws Error with the last lines of output, unless the program exits with 0. */
 async function runNode(
   name: string,

@@ -1,5 +1,7 @@
 /** Formats the `picl-idp` commands that a box suggests to its operator. */
 
+import { quoteForShell } from '../../platform/text/format.ts';
+
 interface CommandContext {
   /** Undefined to leave out `--data`. */
   readonly dataFolder: string | undefined;
@@ -11,9 +13,5 @@ interface CommandContext {
 export function operatorCommand({ dataFolder, startedBy }: CommandContext, parameters: readonly string[]): string {
   const program = startedBy.startsWith('npm ') || process.env['npm_command'] ? 'npx picl-idp' : 'picl-idp';
   const dataOption = dataFolder === undefined ? [] : ['--data', dataFolder];
-  return `${program} ${[...parameters, ...dataOption].map(shellWord).join(' ')}`;
-}
-
-function shellWord(text: string): string {
-  return /^[\w./@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  return `${program} ${[...parameters, ...dataOption].map(quoteForShell).join(' ')}`;
 }

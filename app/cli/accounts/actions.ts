@@ -12,8 +12,9 @@ import type { OperatorWriter } from '../../dbwriter-protocol/table.ts';
 import { askYesNo } from '../../platform/terminal/ask.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../platform/terminal/output.ts';
 import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
+import { formatTime } from '../../platform/text/format.ts';
 import { type TargetOptions, withDbwriters } from '../dbwriter-target.ts';
-import { formatAccount, formatTime } from './list.ts';
+import { formatAccount } from './list.ts';
 
 const PURGE_NOTE = '. If its Sync data is on an external storage node, `picl-idp purge` removes it';
 

@@ -4,6 +4,7 @@ import { ACCOUNT_PAGE_SIZE_MAX, type AccountSummary } from '../../dbwriter-proto
 import { type Output, progressLine } from '../../platform/terminal/output.ts';
 import { alignedLines } from '../../platform/terminal/table-lines.ts';
 import { escapeForTerminal } from '../../platform/terminal/terminal-text.ts';
+import { formatSize, formatTime } from '../../platform/text/format.ts';
 import { type TargetOptions, withDbwriters } from '../dbwriter-target.ts';
 
 interface ListOptions extends TargetOptions {
@@ -59,14 +60,6 @@ export function formatAccount(account: AccountSummary): string {
   return alignedLines(rows).join('\n');
 }
 
-export function formatTime(ms: number): string {
-  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-}
-
 function unlessDamaged(state: AccountSummary['state'], text: string): string {
   return state === 'damaged' ? 'unknown' : text;
-}
-
-export function formatSize(bytes: number): string {
-  return bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }

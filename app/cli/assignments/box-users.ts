@@ -5,7 +5,7 @@ import { setAllowed } from '../../box/users/allow-list.ts';
 import { type ListedUser, listAllUsers, readAccessRules, UNKNOWN_POLICY } from '../../box/users/sync-users.ts';
 import type { Output } from '../../platform/terminal/output.ts';
 import { alignedLines } from '../../platform/terminal/table-lines.ts';
-import { formatSize } from '../accounts/list.ts';
+import { formatSize } from '../../platform/text/format.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 
 interface BoxOptions {

@@ -3,6 +3,7 @@
 import { stat, statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { formatSize } from '../../../platform/text/format.ts';
 
 /** SQLite's result code for a full disk. */
 const SQLITE_FULL = 13;
@@ -27,7 +28,7 @@ export async function checkFreeSpace(folder: string, bytes: number): Promise<voi
   const free = await measureFreeSpace(folder);
   if (free < bytes)
     throw new Error(
-      `the disk of ${folder} has ${formatByteSize(free)} free, and this needs more than ${formatByteSize(bytes)}${tmpdirHint(folder)}`,
+      `the disk of ${folder} has ${formatSize(free)} free, and this needs more than ${formatSize(bytes)}${tmpdirHint(folder)}`,
     );
 }
 
@@ -46,9 +47,4 @@ export function explainFullDisk(error: unknown, folder: string): unknown {
 function tmpdirHint(folder: string): string {
   const isTemporary = folder === tmpdir() || folder.startsWith(join(tmpdir(), '.picl-idp-'));
   return isTemporary ? ': set TMPDIR to a folder on a larger disk' : '';
-}
-
-export function formatByteSize(bytes: number): string {
-  const unit = Math.min(3, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${(bytes / 1000 ** unit).toFixed(unit === 0 ? 0 : 1)} ${['B', 'kB', 'MB', 'GB'][unit]}`;
 }

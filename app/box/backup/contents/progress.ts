@@ -1,6 +1,6 @@
 /** Shows the progress of a backup or restore on a terminal. */
 
-import { formatByteSize } from '../archive/disk.ts';
+import { formatSize } from '../../../platform/text/format.ts';
 import type { Progress } from '../tasks/run-task.ts';
 
 /**
@@ -15,7 +15,7 @@ export function createProgressReporter(
   let lastPrinted = '';
   return (increment) => {
     done += increment;
-    const text = all === undefined ? formatByteSize(done) : `${Math.min(100, Math.floor((100 * done) / all))} %`;
+    const text = all === undefined ? formatSize(done) : `${Math.min(100, Math.floor((100 * done) / all))} %`;
     if (text !== lastPrinted) line.print(`${what} ${text}`);
     lastPrinted = text;
   };

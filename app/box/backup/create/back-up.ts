@@ -5,8 +5,9 @@
 
 import { dirname, join, resolve } from 'node:path';
 import { type Output, progressLine } from '../../../platform/terminal/output.ts';
+import { formatSize } from '../../../platform/text/format.ts';
 import { packFiles } from '../archive/archive.ts';
-import { checkFreeSpace, describeExposure, explainFullDisk, formatByteSize } from '../archive/disk.ts';
+import { checkFreeSpace, describeExposure, explainFullDisk } from '../archive/disk.ts';
 import { BackupRefused, quoteUntrusted } from '../archive/manifest.ts';
 import { checkNewObject, type UploadOptions } from '../archive/s3.ts';
 import { refuseTerminalOutput } from '../archive/streams.ts';
@@ -118,7 +119,7 @@ function formatText(backup: BackupResult, warnings: readonly string[]): readonly
   const time = new Date(backup.madeAt).toISOString();
   const contents = backup.checked.summary.needsMysqlBackup ? 'the Sync data and secrets' : 'all data';
   const lines = [
-    `${destination.name}: ${formatByteSize(bytes)}, with ${contents} that ${dataFolder} had at ${time}`,
+    `${destination.name}: ${formatSize(bytes)}, with ${contents} that ${dataFolder} had at ${time}`,
     ...warnings,
   ];
   if (leftOut.length > 0)
