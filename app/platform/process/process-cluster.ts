@@ -1,6 +1,5 @@
 /** Runs worker processes that share a port through `node:cluster`, and replaces workers that exit. */
 
-import type { ChildProcess } from 'node:child_process';
 import cluster from 'node:cluster';
 import { withTimeout } from '../concurrency/bounded-calls.ts';
 import type { Log } from '../log/log.ts';
@@ -79,7 +78,6 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
     stopTimeoutMs: STOP_TIMEOUT_MS,
     start: () => {
       const worker = cluster.fork(environment);
-      closeUnacceptedConnections(worker.process);
       worker.on('listening', ({ port }) => {
         onListening(port);
         log.info({ worker: worker.process.pid }, 'a worker is listening');
@@ -94,37 +92,4 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
   });
   if (child.pid() === undefined) resolve(false);
   return { listening, stop: child.stop };
-}
-
-/** The fields of `node:cluster`'s internal messages that pass a connection to a worker and acknowledge it. */
-interface ClusterMessage {
-  readonly act?: string;
-  readonly seq?: number;
-  readonly ack?: number;
-}
-
-interface ConnectionHandle {
-  close(): void;
-}
-
-/**
- * Closes the connection that the primary was passing to a worker when the worker crashed. `node:cluster` keeps such a
- * connection open forever, so its client would get neither a response nor an error. Node has no public API for this.
- */
-function closeUnacceptedConnections(worker: ChildProcess): void {
-  // A fork that failed for lack of file descriptors has no `send`.
-  if (!worker.connected) return;
-  const unacknowledged = new Map<number | undefined, ConnectionHandle>();
-  worker.send = new Proxy(worker.send, {
-    apply: (send, target, parameters: [ClusterMessage, ConnectionHandle]) => {
-      const [message, connection] = parameters;
-      if (message.act === 'newconn') unacknowledged.set(message.seq, connection);
-      return Reflect.apply(send, target, parameters);
-    },
-  });
-  worker.on('internalMessage', ({ ack }: ClusterMessage) => unacknowledged.delete(ack));
-  // Unlike `exit`, `close` follows the worker's last message.
-  worker.on('close', () => {
-    for (const connection of unacknowledged.values()) connection.close();
-  });
 }

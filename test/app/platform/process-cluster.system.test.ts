@@ -126,19 +126,3 @@ test.each([
   await service.waitForLog('listening', 3);
   expect((await respondingPids()).size).toBe(2);
 });
-
-test('a connection that a worker had not yet accepted when it was killed is closed', async () => {
-  const [victim = 0, survivor] = await respondingPids();
-  // The primary passes one connection to the stopped worker, and all others to the second worker.
-  signalProcess(victim, 'SIGSTOP');
-  const outcomes: unknown[] = [];
-  for (let count = 0; count < 3; count += 1)
-    void respondingPid().then(
-      (pid) => outcomes.push(pid),
-      ({ code }) => outcomes.push(code),
-    );
-  await until('two responses', () => outcomes.length === 2);
-  signalProcess(victim, 'SIGKILL');
-  await until('the third request to end', () => outcomes.length === 3);
-  expect(outcomes).toEqual([survivor, survivor, 'ECONNRESET']);
-});
