@@ -4,7 +4,7 @@
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { findMysqld } from '../cli/mysql/mysqld.ts';
@@ -31,23 +31,19 @@ function installFirefox(prefix: string): string {
   return join(prefix, 'bin', 'FirefoxApp');
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'picl-idp-newest-firefox-'));
-try {
-  const programFolder = installFirefox(join(folder, 'prefix'));
-  // This throws if the program is missing, in which case the tests would silently use the system's Firefox.
-  execFileSync(join(programFolder, 'firefox'), ['--version'], {
-    stdio: 'inherit',
-    env: { ...process.env, ...firefoxVariables(folder) },
-  });
-  // One test needs MySQL, and cannot download it from inside the namespace.
-  await findMysqld();
-  const tests = ['npm', 'run', '--silent', 'test:system', '--', ...process.argv.slice(2)];
-  const { status, error } = spawnSync('unshare', [...LOOPBACK_ONLY, ...tests], {
-    stdio: 'inherit',
-    env: { ...process.env, PATH: [programFolder, process.env['PATH']].join(delimiter) },
-  });
-  if (error !== undefined) throw error;
-  process.exitCode = status ?? 1;
-} finally {
-  rmSync(folder, { recursive: true, force: true });
-}
+using folder = mkdtempDisposableSync(join(tmpdir(), 'picl-idp-newest-firefox-'));
+const programFolder = installFirefox(join(folder.path, 'prefix'));
+// This throws if the program is missing, in which case the tests would silently use the system's Firefox.
+execFileSync(join(programFolder, 'firefox'), ['--version'], {
+  stdio: 'inherit',
+  env: { ...process.env, ...firefoxVariables(folder.path) },
+});
+// One test needs MySQL, and cannot download it from inside the namespace.
+await findMysqld();
+const tests = ['npm', 'run', '--silent', 'test:system', '--', ...process.argv.slice(2)];
+const { status, error } = spawnSync('unshare', [...LOOPBACK_ONLY, ...tests], {
+  stdio: 'inherit',
+  env: { ...process.env, PATH: [programFolder, process.env['PATH']].join(delimiter) },
+});
+if (error !== undefined) throw error;
+process.exitCode = status ?? 1;

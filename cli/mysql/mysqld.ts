@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, rename } from 'node:fs/promises';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheFolder } from '../project/user-folders.ts';
@@ -54,8 +54,8 @@ function versionOf(mysqld: string): Promise<string> {
 
 async function install(folder: string, env: NodeJS.ProcessEnv): Promise<void> {
   await mkdir(dirname(folder), { recursive: true });
-  const staging = await mkdtemp(`${folder}-`);
-  const prefix = join(staging, 'prefix');
+  await using staging = await mkdtempDisposable(`${folder}-`);
+  const prefix = join(staging.path, 'prefix');
   const source = ['--override-channels', '--channel', 'conda-forge', `mysql-server=${VERSION}`];
   try {
     const installing = run('micromamba', ['create', '--quiet', '--yes', '--prefix', prefix, ...source], {
@@ -74,7 +74,5 @@ async function install(folder: string, env: NodeJS.ProcessEnv): Promise<void> {
     const remedy = 'put mysqld 8.4 on the PATH, set PICL_IDP_MYSQLD to its path';
     if (code === 'ENOENT') throw new Error(`MySQL 8.4 was not found: ${remedy}, or install micromamba`, { cause });
     throw new Error(`MySQL could not be downloaded: ${remedy}, or try again\n${message}`, { cause });
-  } finally {
-    await rm(staging, { recursive: true, force: true });
   }
 }

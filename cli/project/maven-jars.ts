@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -35,16 +35,12 @@ export async function fetchJars(options: JarsOptions): Promise<void> {
   const { what: productName, version, folder, jarsSha256 } = options;
   if ((await digestOfJars(folder)) === jarsSha256) return;
   await mkdir(dirname(folder), { recursive: true });
-  const downloadDir = await mkdtemp(`${folder}-`);
-  try {
-    await copyDependencies(downloadDir, options);
-    const digest = await digestOfJars(downloadDir);
-    if (digest !== jarsSha256)
-      throw new Error(`the jars of ${productName} ${version} must have the digest ${jarsSha256}, got ${digest}`);
-    await putInPlace(downloadDir, { folder, jarsSha256 });
-  } finally {
-    await rm(downloadDir, { recursive: true, force: true });
-  }
+  await using download = await mkdtempDisposable(`${folder}-`);
+  await copyDependencies(download.path, options);
+  const digest = await digestOfJars(download.path);
+  if (digest !== jarsSha256)
+    throw new Error(`the jars of ${productName} ${version} must have the digest ${jarsSha256}, got ${digest}`);
+  await putInPlace(download.path, { folder, jarsSha256 });
 }
 
 async function copyDependencies(

@@ -4,7 +4,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -63,10 +63,10 @@ function productionClusters(): Partial<Record<string, ClusterSize>> {
 export async function priceProduction(mysqlClass?: string): Promise<Evidence['cost']> {
   if (COST_CRITERION === undefined) return 'regions/criteria.ts has no cost criterion';
   const { environment, averageRequestsPerSecond: requestsPerSecond } = COST_CRITERION;
-  const folder = await mkdtemp(join(tmpdir(), 'picl-idp-price-'));
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'picl-idp-price-'));
   try {
     const { budgetDollarsAMonth } = loadEnvironment(environment);
-    const assembly = join(folder, 'assembly');
+    const assembly = join(folder.path, 'assembly');
     const synthArgs = [
       ...process.execArgv,
       join(import.meta.dirname, '../../cli/picl-idp.ts'),
@@ -84,7 +84,5 @@ export async function priceProduction(mysqlClass?: string): Promise<Evidence['co
     return { dollarsAMonth: price.dollarsAMonth, budgetDollarsAMonth, requestsPerSecond, groups };
   } catch (error) {
     return `${environment} could not be priced: ${explain(error).split('\n').slice(0, 3).join(' ')}`;
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }

@@ -3,7 +3,7 @@
  * clock.
  */
 
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -19,20 +19,20 @@ const POLL_INTERVAL_MS = 100;
 
 /** Resolves when the repair is recorded. @throws Error after two minutes. */
 export async function runDailyPaxosRepair({ name, address, managementUrl: url }: TestNode): Promise<void> {
-  const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-repair-'));
+  await using dataFolder = await mkdtempDisposable(join(tmpdir(), 'picl-idp-repair-'));
   const management = createManagementClient({ url, timeoutMs: REPAIR_TIMEOUT_MS });
   let now = 0;
   const tick = createRepairScheduler({
     management,
     address,
-    dataFolder,
+    dataFolder: dataFolder.path,
     log: pino({ enabled: false }),
     now: () => now,
   });
   const deadline = Date.now() + REPAIR_TIMEOUT_MS;
   try {
     // The scheduler writes the `decisions` record when the Paxos repair has finished.
-    while ((await readRepairRecords(dataFolder))?.decisions === undefined) {
+    while ((await readRepairRecords(dataFolder.path))?.decisions === undefined) {
       if (Date.now() > deadline)
         throw new Error(`${name} did not finish its Paxos repair within ${REPAIR_TIMEOUT_MS} ms`);
       now += HOUR_MS;
@@ -40,6 +40,5 @@ export async function runDailyPaxosRepair({ name, address, managementUrl: url }:
     }
   } finally {
     await management.close();
-    await rm(dataFolder, { recursive: true });
   }
 }
