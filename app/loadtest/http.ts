@@ -6,7 +6,6 @@
 import { NetworkError } from '../client/errors.ts';
 import { createFailoverPool } from '../platform/failover/pool.ts';
 import { tryParseJson } from '../platform/text/json-depth.ts';
-import { getOrAdd } from './recorder.ts';
 
 /**
  * The request timeout. It exceeds the longest wait in the service's password hashing queue, so that an overloaded
@@ -40,7 +39,7 @@ export function createHttp(onHop: (ms: number) => void) {
    */
   const send = async (url: string, { method = 'GET', headers, body }: Request = {}) => {
     const { origin, pathname, search } = new URL(url);
-    const pool = getOrAdd(pools, origin, () =>
+    const pool = pools.getOrInsertComputed(origin, () =>
       createFailoverPool({ url: origin, connections: CONNECTIONS_MAX, timeoutMs: REQUEST_TIMEOUT_MS }),
     );
     const timingHeader: Request['headers'] = pathname.endsWith('/certificate/sign') ? { 'x-timing': 'hop' } : {};

@@ -23,9 +23,10 @@ export type Recorder = ReturnType<typeof createRecorder>;
 /** Creates a recorder. In every method, `at` is the time in ms since the start of the run, and selects the slice. */
 export function createRecorder(sliceSeconds: number) {
   const slices = new Map<number, ReturnType<typeof createSlice>>();
-  const sliceAt = (at: number) => getOrAdd(slices, Math.max(0, Math.floor(at / 1000 / sliceSeconds)), createSlice);
+  const sliceAt = (at: number) =>
+    slices.getOrInsertComputed(Math.max(0, Math.floor(at / 1000 / sliceSeconds)), createSlice);
   const requestStatsAt = (at: number, name: string) =>
-    getOrAdd(sliceAt(at).requests, name, () => ({ ok: 0, failed: 0, wrong: 0, latency: createHistogram() }));
+    sliceAt(at).requests.getOrInsertComputed(name, () => ({ ok: 0, failed: 0, wrong: 0, latency: createHistogram() }));
   return {
     started: (at: number, startDelayMs: number): void => {
       const slice = sliceAt(at);
@@ -51,7 +52,7 @@ export function createRecorder(sliceSeconds: number) {
       const truncated = text.slice(0, ERROR_CHARACTERS_MAX);
       const error = errors.size < ERROR_TEXTS_MAX || errors.has(`${request} ${truncated}`) ? truncated : 'other';
       const first = { request, error, count: 0, at: Math.round(at) / 1000, ms: Math.round(ms) };
-      getOrAdd(errors, `${request} ${error}`, () => first).count += 1;
+      errors.getOrInsertComputed(`${request} ${error}`, () => first).count += 1;
     },
     // Records the hop latency between the public HTTP service and the signing service.
     hop: (at: number, ms: number): void => recordMs(sliceAt(at).hop, ms),
@@ -86,9 +87,4 @@ function createSlice() {
     >(),
     errors: new Map<string, SliceError & { count: number }>(),
   };
-}
-
-export function getOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value): Value {
-  if (!map.has(key)) map.set(key, create());
-  return map.get(key) as Value;
 }

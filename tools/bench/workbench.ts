@@ -99,8 +99,7 @@ export async function openWorkbench(options: WorkbenchOptions): Promise<OpenWork
     rounds: (full) => (isBrief ? 1 : Math.min(full, roundsMax ?? full)),
     shared: <Resource>(make: (bench: Workbench) => Resource) => {
       if (common !== undefined) return common.bench.shared(make);
-      if (!resources.has(make)) resources.set(make, make(bench));
-      return resources.get(make) as Resource;
+      return resources.getOrInsertComputed(make, () => make(bench)) as Resource;
     },
     addCleanup: (close) => void (isClosed ? close() : cleanups.push(close)),
     fail,

@@ -91,8 +91,7 @@ export function fieldSections(root: z.ZodObject, comments: ReadonlyMap<string, r
       return `a list of ${length}: ${allowedCell(path, value.element as z.ZodType)}`;
     }
     if (objectsOf(value).length === 0) return allowedValues(path.join('.'), value);
-    const section = paths.get(value) ?? path;
-    paths.set(value, section);
+    const section = paths.getOrInsert(value, path);
     return `[object](#${anchorOf(section.join('.'))})`;
   }
 

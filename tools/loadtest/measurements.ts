@@ -5,7 +5,6 @@
 
 import { createHistogram, type Histogram, mergeEncodedHistogram, percentileMs } from '../../app/loadtest/histograms.ts';
 import { CHECK_REQUESTS, type SliceLine, type Step } from '../../app/loadtest/plan.ts';
-import { getOrAdd } from '../../app/loadtest/recorder.ts';
 import type { InjectedFault } from './faults.ts';
 import type { LoadTestResult, Percentiles, StepSummary, Timeline } from './result.ts';
 
@@ -59,7 +58,7 @@ export function createMeasurements(sliceSeconds: number) {
   const lines = new Map<number, SliceLine[]>();
   return {
     sliceSeconds,
-    add: (line: SliceLine): void => void getOrAdd(lines, line.index, () => []).push(line),
+    add: (line: SliceLine): void => void lines.getOrInsertComputed(line.index, () => []).push(line),
     /** Sums the given slices. The default is all slices, including those after the last step. */
     totals: (slices: Iterable<number> = lines.keys()): Totals =>
       sumSlices([...slices].flatMap((slice) => lines.get(slice) ?? [])),
@@ -95,7 +94,7 @@ function sumSlices(lines: readonly SliceLine[]): Totals {
     mergeEncodedHistogram(totals.lateness, line.lateness);
     mergeEncodedHistogram(totals.hop, line.hop);
     for (const { name, ...reported } of line.requests) {
-      const request = getOrAdd(totals.requests, name, () => ({
+      const request = totals.requests.getOrInsertComputed(name, () => ({
         ok: 0,
         failed: 0,
         wrong: 0,

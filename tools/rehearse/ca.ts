@@ -25,9 +25,7 @@ export async function createRehearsalCa(): Promise<RehearsalCa> {
     privateKey: signer.privateKeyPem,
     issue: (names) => {
       const key = names.join(' ');
-      const certificate = cache.get(key) ?? issueCertificate(names);
-      cache.set(key, certificate);
-      return certificate;
+      return cache.getOrInsertComputed(key, () => issueCertificate(names));
     },
   };
 }

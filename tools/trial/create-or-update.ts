@@ -130,9 +130,10 @@ function listPreexistingIds(
   { moto, preexistingIdCache }: Account,
 ): Promise<readonly string[]> {
   const key = `${region} ${type}`;
-  const ids = preexistingIdCache.get(key) ?? handler.taken?.(cachedReader(moto, region)) ?? Promise.resolve([]);
-  preexistingIdCache.set(key, ids);
-  return ids;
+  return preexistingIdCache.getOrInsertComputed(
+    key,
+    () => handler.taken?.(cachedReader(moto, region)) ?? Promise.resolve([]),
+  );
 }
 
 function conditionIsMet({ Condition: condition }: Resource, scope: Scope): boolean {

@@ -36,8 +36,7 @@ export async function inspect(registry: ResourceRegistry, moto: Moto): Promise<r
   return Promise.all(
     registry.resources.map(async (resource) => {
       const { region } = resource.stack;
-      const query = readerByRegion.get(region) ?? cachedReader(moto, region);
-      readerByRegion.set(region, query);
+      const query = readerByRegion.getOrInsertComputed(region, () => cachedReader(moto, region));
       return {
         resource,
         differences: [...(await inspectResource(resource, query)), ...findDanglingArns(resource, registry)],

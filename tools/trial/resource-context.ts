@@ -54,11 +54,9 @@ export function cachedReader(moto: Moto, region: string): ReadCall {
   const cache = new Map<string, ReturnType<ReadCall>>();
   return (operation, parameters = {}) => {
     const key = JSON.stringify([operation, parameters]);
-    const response =
-      cache.get(key) ??
-      moto.call({ region, parameters, ...parseOperation(operation) }).then((result) => asObject(result as never));
-    cache.set(key, response);
-    return response;
+    return cache.getOrInsertComputed(key, () =>
+      moto.call({ region, parameters, ...parseOperation(operation) }).then((result) => asObject(result as never)),
+    );
   };
 }
 

@@ -25,8 +25,10 @@ export async function createScope(
   { moto, registry, outputs, stackIds }: ScopeDeps,
 ): Promise<Scope> {
   const { template, account, region, name } = stack;
-  const stackId = stackIds.get(name) ?? `arn:aws:cloudformation:${region}:${account}:stack/${name}/${randomUUID()}`;
-  stackIds.set(name, stackId);
+  const stackId = stackIds.getOrInsertComputed(
+    name,
+    () => `arn:aws:cloudformation:${region}:${account}:stack/${name}/${randomUUID()}`,
+  );
   const parameters = await resolveParameters(stack, cachedReader(moto, region));
   const pseudoParameters: Readonly<Record<string, TemplateValue>> = {
     'AWS::AccountId': account,

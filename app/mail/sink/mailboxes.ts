@@ -83,8 +83,7 @@ export function createMailboxes(now: () => number): Mailboxes {
       if (existing.length > 0 || waitMs === 0) return Promise.resolve(existing);
       const key = mailboxKey(localPart);
       const { promise, resolve } = Promise.withResolvers<readonly SinkMail[]>();
-      const waiters = waitersByMailbox.get(key) ?? new Set();
-      waitersByMailbox.set(key, waiters);
+      const waiters = waitersByMailbox.getOrInsertComputed(key, () => new Set());
       const wake = () => {
         clearTimeout(timer);
         waiters.delete(wake);

@@ -90,9 +90,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
     const timer = setTimeout(() => cancel(`waited ${maxWaitMs} ms`), maxWaitMs);
     const onAbort = () => cancel('the job was aborted');
     signal?.addEventListener('abort', onAbort, { once: true });
-    const jobs = queues.get(client) ?? [];
-    jobs.push(job);
-    queues.set(client, jobs);
+    queues.getOrInsert(client, []).push(job);
     waiting += 1;
     await job.promise.finally(() => {
       clearTimeout(timer);

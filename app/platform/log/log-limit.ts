@@ -59,8 +59,9 @@ export function limitedLog(log: Log, key = '', kind?: string): Log {
  * @param kind one of a fixed set of names, never client input
  */
 export function accountLog(log: Log, account: string, kind: string): Log {
-  const allowance = allowancesByLog.get(log) ?? createRateLimit({ ...ACCOUNT_ALLOWANCE, now: () => performance.now() });
-  allowancesByLog.set(log, allowance);
+  const allowance = allowancesByLog.getOrInsertComputed(log, () =>
+    createRateLimit({ ...ACCOUNT_ALLOWANCE, now: () => performance.now() }),
+  );
   return allowance.take(`${account} ${kind}`) === 0 ? log : limitedLog(log, account, kind);
 }
 
@@ -70,11 +71,8 @@ export function summarizeSuppressedLines(log: Log): void {
 }
 
 function limitOf(log: Log, level: Level, kind: string): KindLimit {
-  const limits = limitsByLog.get(log) ?? new Map<string, KindLimit>();
-  const name = `${level} ${kind}`;
-  const limit = limits.get(name) ?? createKindLimit(log, level, kind);
-  limitsByLog.set(log, limits.set(name, limit));
-  return limit;
+  const limits = limitsByLog.getOrInsertComputed(log, () => new Map());
+  return limits.getOrInsertComputed(`${level} ${kind}`, () => createKindLimit(log, level, kind));
 }
 
 function createKindLimit(log: Log, level: Level, kind: string): KindLimit {

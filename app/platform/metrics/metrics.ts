@@ -32,12 +32,10 @@ export function createMetrics(): Metrics {
   const gauges = new Set<{ readonly name: string; readonly read: () => number }>();
 
   const getHistogram = (name: string) => {
-    const existing = durations.get(name);
-    if (existing !== undefined) return existing;
     // Two significant digits: 1,234 ms is recorded as about 1,230.
-    const created = createHistogram({ lowest: 1, highest: MAX_DURATION_MS, figures: 2 });
-    durations.set(name, created);
-    return created;
+    return durations.getOrInsertComputed(name, () =>
+      createHistogram({ lowest: 1, highest: MAX_DURATION_MS, figures: 2 }),
+    );
   };
 
   return {
@@ -71,9 +69,7 @@ const metricsByLog = new WeakMap<Log, Metrics>();
 
 /** Returns the metrics of the service that owns the logger. Services that share a process keep theirs apart. */
 export function metricsOf(log: Log): Metrics {
-  const metrics = metricsByLog.get(log) ?? createMetrics();
-  metricsByLog.set(log, metrics);
-  return metrics;
+  return metricsByLog.getOrInsertComputed(log, createMetrics);
 }
 
 /** Logs the metrics once a minute. @returns a function that flushes them and stops the timer */

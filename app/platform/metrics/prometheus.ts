@@ -54,8 +54,7 @@ export function reportRequests(app: FastifyInstance, log: Log): void {
   const createHook = (method: string, route: string): onResponseHookHandler => {
     const labels = `service="${service}",method="${method}",route=${JSON.stringify(route)}`;
     return (_request, { statusCode, elapsedTime }, done) => {
-      if (!pending.has(labels)) pending.set(labels, []);
-      pending.get(labels)?.push({ status: statusCode, seconds: elapsedTime / 1000 });
+      pending.getOrInsert(labels, []).push({ status: statusCode, seconds: elapsedTime / 1000 });
       done();
     };
   };

@@ -115,8 +115,7 @@ export function createAdmission(bytesMax = INTERNAL_LIMITS.bytes): Admit {
 
   return (uid, evict) => {
     makeRoomForRequest(uid);
-    const userUsage = usageByUid.get(uid) ?? { requests: 0, bytes: 0 };
-    usageByUid.set(uid, userUsage);
+    const userUsage = usageByUid.getOrInsert(uid, { requests: 0, bytes: 0 });
     total.requests += 1;
     userUsage.requests += 1;
     const entry: Entry = { uid, userUsage, evict, bytes: 0, isReleased: false };

@@ -143,7 +143,7 @@ function errorResponses(route: Route): Json {
   const byStatus = new Map<number, string[]>();
   for (const code of listRouteErrors(route)) {
     const { statusCode, errno, message } = SERVICE_ERRORS[code];
-    byStatus.set(statusCode, [...(byStatus.get(statusCode) ?? []), `${errno} ${message}`]);
+    byStatus.getOrInsert(statusCode, []).push(`${errno} ${message}`);
   }
   const content = jsonContent({ $ref: '#/components/schemas/Error' });
   return Object.fromEntries(

@@ -140,8 +140,7 @@ function withFenceCheck(
 function createFailureLogger({ now, log }: Pick<ConnectOptions, 'now' | 'log'>) {
   const throttles = new Map<CassandraFailure['kind'], () => boolean>();
   return ({ kind, what, remedy }: CassandraFailure, error: unknown) => {
-    const mayLog = throttles.get(kind) ?? createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now });
-    throttles.set(kind, mayLog);
+    const mayLog = throttles.getOrInsertComputed(kind, () => createLogThrottle({ intervalMs: LOG_INTERVAL_MS, now }));
     if (mayLog())
       log.error({ fault: kind, reason: what, remedy, err: causeOf(error) }, 'Cassandra requests are failing');
   };

@@ -90,8 +90,7 @@ export function createSqlExport(
         `select ${columns}, (${isLive}) as isLive from ${tableOf(kind, accountsTable())} t ${joins}
           ${after === undefined ? '' : where} order by ${order} limit ${rowsMax}`,
       ) as CompiledQuery<Row>;
-      const statement = statements.get(select.sql) ?? prepareAll(select);
-      statements.set(select.sql, statement);
+      const statement = statements.getOrInsertComputed(select.sql, () => prepareAll(select));
       const rows = await statement([...last.slice(0, 1), ...last]);
       const records: unknown = rows.filter((row) => row['isLive']).map((row) => Object.assign(row, convert?.(row)));
       const next = rows.length < rowsMax ? undefined : JSON.stringify(key.map((name) => String(rows.at(-1)?.[name])));

@@ -65,13 +65,8 @@ const ATTEMPTS_MAX = 5;
 export async function openSecretStore(): Promise<SecretStore> {
   const { default: sdk } = await import('@aws-sdk/client-secrets-manager');
   const clients = new Map<string, SecretsManagerClient>();
-  const clientFor = (region: string) => {
-    const cached = clients.get(region);
-    if (cached !== undefined) return cached;
-    const client = new sdk.SecretsManagerClient({ region, maxAttempts: ATTEMPTS_MAX });
-    clients.set(region, client);
-    return client;
-  };
+  const clientFor = (region: string) =>
+    clients.getOrInsertComputed(region, () => new sdk.SecretsManagerClient({ region, maxAttempts: ATTEMPTS_MAX }));
   const describe = async (name: string, region: string) => {
     try {
       return await clientFor(region).send(new sdk.DescribeSecretCommand({ SecretId: name }), timeoutOptions());

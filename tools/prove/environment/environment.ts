@@ -120,18 +120,14 @@ export async function openEnvironment({
   };
   const store: ScenarioEnvironment['store'] = (region, { aheadMs = 0 } = {}) => {
     const name = `${region} ${aheadMs}`;
-    const regionStore = stores.get(name) ?? openAndPing(region, aheadMs);
-    stores.set(name, regionStore);
-    return regionStore;
+    return stores.getOrInsertComputed(name, () => openAndPing(region, aheadMs));
   };
 
   const shortTtlStores = new Map<string, Promise<ShortTtlStore>>();
-  const shortTtlStore = (region: string): Promise<ShortTtlStore> => {
-    const regionStore =
-      shortTtlStores.get(region) ?? openWithShortTtls(cluster, { region, sessionIdleMs: SESSION_IDLE_MS });
-    shortTtlStores.set(region, regionStore);
-    return regionStore;
-  };
+  const shortTtlStore = (region: string): Promise<ShortTtlStore> =>
+    shortTtlStores.getOrInsertComputed(region, () =>
+      openWithShortTtls(cluster, { region, sessionIdleMs: SESSION_IDLE_MS }),
+    );
 
   const witness = createWitnessControl(cluster, operatorSession(firstRegion));
   return {

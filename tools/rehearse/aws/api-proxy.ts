@@ -65,8 +65,7 @@ export function createTlsApiProxy(deps: ApiProxyDeps, ca: RehearsalCa): TlsServe
   const options = {
     SNICallback: (name: string, done: (error: Error | null, context?: SecureContext) => void) => {
       if (!AWS_HOST_NAME.test(name)) return done(new Error(`${name} is not an AWS host name`));
-      const context = contexts.get(name) ?? contextFor(name);
-      contexts.set(name, context);
+      const context = contexts.getOrInsertComputed(name, () => contextFor(name));
       context.then((secureContext) => done(null, secureContext), done);
     },
   };

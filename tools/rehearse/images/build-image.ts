@@ -128,11 +128,9 @@ async function bootstrapDebian(context: BuildContext, base: Base, root: string):
 /** Builds a root file system unless it is cached or already being built. */
 function buildOnce(context: BuildContext, hash: string, buildRoot: (root: string) => Promise<void>): Promise<void> {
   const { folder, buildsByHash } = context;
-  const pendingBuild =
-    buildsByHash.get(hash) ??
-    (touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, buildRoot));
-  buildsByHash.set(hash, pendingBuild);
-  return pendingBuild;
+  return buildsByHash.getOrInsertComputed(hash, () =>
+    touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, buildRoot),
+  );
 }
 
 interface StepOptions {

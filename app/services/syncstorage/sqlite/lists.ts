@@ -42,11 +42,7 @@ export function preparePageReader(
   // A cache of prepared statements. There are at most twelve: three sort orders, with or without ids, and two range
   // queries.
   const statements = new Map<string, StatementSync>();
-  const prepareCached = (sql: string) => {
-    const statement = statements.get(sql) ?? database.prepare(sql);
-    statements.set(sql, statement);
-    return statement;
-  };
+  const prepareCached = (sql: string) => statements.getOrInsertComputed(sql, () => database.prepare(sql));
 
   /**
    * Scans the index entries after the cursor with two queries. The first returns the remaining entries that have the

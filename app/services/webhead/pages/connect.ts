@@ -162,8 +162,7 @@ function urlHtml(texts: ConnectTexts, url: string, id?: string): string {
 
 /** Users take any QR code for the one that pairs, so this one appears only on request, below what it is for. */
 function urlCodeHtml(texts: ConnectTexts, url: string): string {
-  const qrCode = qrCodeByUrl.get(url) ?? encodeQR(url, 'data-url', { border: 4, scale: 4 });
-  qrCodeByUrl.set(url, qrCode);
+  const qrCode = qrCodeByUrl.getOrInsertComputed(url, () => encodeQR(url, 'data-url', { border: 4, scale: 4 }));
   return `<details class="url-code"><summary>${texts.qrSummary}</summary>
 <p>${texts.qrHint}</p>
 <img src="${qrCode}" alt="${texts.qrCode}"></details>`;

@@ -86,9 +86,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       taken: Promise.resolve(0),
       takenFreshUntil: 0,
     };
-    const pool = pools.get(id) ?? { serviceNode, ...emptyPool };
-    pools.set(id, pool);
-    return pool;
+    return pools.getOrInsert(id, { serviceNode, ...emptyPool });
   };
   /**
    * Returns the counter's value, and empties the pool if the node has been recounted. The recounted value no longer

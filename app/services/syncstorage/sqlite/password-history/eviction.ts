@@ -53,8 +53,7 @@ export function createEviction(database: DatabaseSync): Eviction {
 
   /** @returns undefined if no version has `count` earlier ones */
   const findPredecessors = (history: number, count: 1 | 2): Candidates | undefined => {
-    const cursors = cursorsByHistory.get(history) ?? { 1: START, 2: START };
-    cursorsByHistory.set(history, cursors);
+    const cursors = cursorsByHistory.getOrInsert(history, { 1: START, 2: START });
     const versions = versionsAfter(history, cursors[count]);
     const predecessors: VersionRow[] = [];
     for (const { id, replacedAt, row } of versions) {
