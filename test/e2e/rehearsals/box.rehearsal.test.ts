@@ -72,7 +72,7 @@ test('the journal says that a backup lacks space, and the backup then starts by 
   const diagnosis = await follow(['Box backup is missing'], { except: /systemctl start/ });
   await shell(rehearsal, INSTANCE, `rm ${BALLAST}`);
   // XFS keeps a small reserve, which decides whether creating a folder fails before the check of free space does.
-  expect(diagnosis).toEqual([prints('Starting session'), prints(/no space left|kB free, and this needs more/i)]);
+  expect(diagnosis).toEqual([prints('Starting session'), prints(/no space left|KiB free, and this needs more/i)]);
   expect(await follow(['Box backup is missing'])).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
   const { output } = await operatorShell(rehearsal)('npx picl-idp backups restore dev');
   expect(output).toMatch(/\d{4}-\d\d-\d\dT/);
