@@ -6,7 +6,8 @@ import { MIGRATIONS as SYNC_SQLITE_MIGRATIONS } from '../../app/services/syncsto
 import { MIGRATIONS as CASSANDRA_MIGRATIONS, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
 import { recordedMigrations } from '../../app/storage/cassandra/schema-version.ts';
 import { MARKER_MIGRATION } from '../../app/storage/move-marker.ts';
-import { type Migration, MIGRATIONS as MYSQL_MIGRATIONS } from '../../app/storage/mysql/migrate.ts';
+import { MIGRATIONS as MYSQL_MIGRATIONS } from '../../app/storage/mysql/migrate.ts';
+import type { Migration } from '../../app/storage/mysql/migration-runner.ts';
 import { MIGRATIONS as SQLITE_MIGRATIONS } from '../../app/storage/sql/migrate.ts';
 import type { Environment, StoreKind } from '../../regions/schema.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';

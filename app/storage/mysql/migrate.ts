@@ -1,27 +1,26 @@
 /** Runs and checks the numbered schema migrations of a MySQL database. */
 
-import { sql } from 'kysely';
 import { describeMarker, isReadable, type MoveMarker, readSqlMarker } from '../move-marker.ts';
 import { MigrationRefused } from '../sql/migrate.ts';
 import type { Database } from '../sql/schema.ts';
 import { historyGaps, incompleteMysql, rowGaps, schemaGaps } from './completeness.ts';
 import { ERRNO, hasErrno } from './errors.ts';
+import {
+  type Migration,
+  type MysqlSchema,
+  runMigrations,
+  runStatements,
+  unrecordedMigrations,
+} from './migration-runner.ts';
 import { STATEMENTS as INITIAL_SCHEMA } from './migrations/0001-schema.ts';
 import { assertSupportedServer } from './server-check.ts';
-
-export interface Migration {
-  readonly name: string;
-  /** MySQL commits each DDL statement by itself, so each must be safe to repeat, also after later migrations. */
-  readonly statements: readonly string[];
-  /** Whether releases that do not know this migration may keep running, as they do during a rolling deploy. */
-  readonly compatible: boolean;
-}
 
 /** Never edit a migration that has run anywhere. Add one with the next number instead. */
 export const MIGRATIONS: readonly Migration[] = [
   { name: '0001-schema', statements: INITIAL_SCHEMA, compatible: false },
   { name: '0002-security', statements: ['alter table accounts add column sealedSecurity text'], compatible: false },
 ];
+const SCHEMA: MysqlSchema = { subject: 'the MySQL schema', table: 'migrations', migrations: MIGRATIONS };
 
 /** How many Sync users a check may count. Services have a statement timeout of seconds, and commands of minutes. */
 const COUNTED_USERS_MAX = { service: 50_000, command: 20_000_000 } as const;
@@ -34,7 +33,7 @@ export async function pendingMysqlMigrations(
   database: Database,
   caller: keyof typeof COUNTED_USERS_MAX = 'command',
 ): Promise<readonly string[]> {
-  const pending = await unrecordedMigrations(database);
+  const pending = (await unrecordedMigrations(database, SCHEMA)).map(({ name }) => name);
   const isNew = pending[0] === MIGRATIONS[0]?.name;
   const applied = MIGRATIONS.flatMap(({ name, statements }) => (pending.includes(name) ? [] : statements));
   const gaps = isNew ? await historyGaps(database) : await schemaGaps(database, applied);
@@ -43,20 +42,6 @@ export async function pendingMysqlMigrations(
     gaps.push(...(await rowGaps(database, COUNTED_USERS_MAX[caller])));
   if (gaps.length > 0) throw incompleteMysql(gaps);
   return pending;
-}
-
-async function unrecordedMigrations(database: Database): Promise<readonly string[]> {
-  const { rows } = await sql<{ name: string; compatible: number }>`select name, compatible from migrations`
-    .execute(database)
-    .catch((error: unknown) => {
-      if (hasErrno(error, ERRNO.noSuchTable)) return { rows: [] };
-      throw error;
-    });
-  const known = MIGRATIONS.map(({ name }) => name);
-  const blocking = rows.find(({ name, compatible }) => compatible === 0 && !known.includes(name));
-  if (blocking !== undefined)
-    throw new MigrationRefused(`the MySQL schema has migration ${blocking.name}, which needs a newer release`);
-  return known.filter((name) => !rows.some((row) => row.name === name));
 }
 
 /** @throws MigrationRefused or DatabaseIncomplete */
@@ -85,29 +70,16 @@ interface MigrateOptions {
 export async function migrateMysql(database: Database, options: MigrateOptions = {}): Promise<readonly string[]> {
   await assertSupportedServer(database);
   await assertNoMove(database);
-  const pending = await (options.allowIncomplete ? unrecordedMigrations : pendingMysqlMigrations)(database);
-  if (options.dryRun) return pending;
-  for (const { name, statements, compatible } of MIGRATIONS.filter((migration) => pending.includes(migration.name))) {
-    await runStatements(database, statements);
-    await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);
-  }
-  return pending;
+  // This throws if the database is incomplete.
+  if (!options.allowIncomplete) await pendingMysqlMigrations(database);
+  const pending = await unrecordedMigrations(database, SCHEMA);
+  if (!options.dryRun) await runMigrations(database, SCHEMA, pending);
+  return pending.map(({ name }) => name);
 }
 
 /** Repeats every migration, so that a restore can fill a table that was dropped by mistake. */
 export async function recreateMissingTables(database: Database): Promise<void> {
   for (const { statements } of MIGRATIONS) await runStatements(database, statements);
-}
-
-export async function runStatements(database: Database, statements: readonly string[]): Promise<void> {
-  for (const statement of statements)
-    await sql
-      .raw(statement)
-      .execute(database)
-      .catch((error: unknown) => {
-        // MySQL has no `add column if not exists`.
-        if (!hasErrno(error, ERRNO.duplicateColumn)) throw error;
-      });
 }
 
 /** Also accepts a database that has no tables yet. */

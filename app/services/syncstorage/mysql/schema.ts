@@ -3,9 +3,13 @@
 import { sql } from 'kysely';
 import { DatabaseIncomplete, declaredColumns } from '../../../storage/completeness.ts';
 import { schemaGaps } from '../../../storage/mysql/completeness.ts';
-import { ERRNO, hasErrno } from '../../../storage/mysql/errors.ts';
 import type { MysqlLogin } from '../../../storage/mysql/login.ts';
-import { type Migration, runStatements } from '../../../storage/mysql/migrate.ts';
+import {
+  type Migration,
+  type MysqlSchema,
+  runMigrations,
+  unrecordedMigrations,
+} from '../../../storage/mysql/migration-runner.ts';
 import { ensureUser } from '../../../storage/mysql/roles.ts';
 import { assertSupportedServer } from '../../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../../storage/sql/migrate.ts';
@@ -67,6 +71,7 @@ export const MIGRATIONS: readonly Migration[] = [
     compatible: true,
   },
 ];
+const SCHEMA: MysqlSchema = { subject: 'the Sync database', table: 'versions', migrations: MIGRATIONS };
 const STATEMENTS = MIGRATIONS.flatMap(({ statements }) => statements);
 
 /**
@@ -78,13 +83,10 @@ const STATEMENTS = MIGRATIONS.flatMap(({ statements }) => statements);
 export async function setUpRecordsDatabase(database: Database, login: MysqlLogin): Promise<readonly string[]> {
   await assertSupportedServer(database, PACKET_BYTES_MIN);
   const pending = await pendingMigrations(database);
-  for (const { name, statements, compatible } of pending) {
-    await runStatements(database, statements);
-    await sql`insert ignore into versions values (${name}, ${Number(compatible)})`.execute(database);
-  }
+  await runMigrations(database, SCHEMA, pending);
   await assertComplete(database);
-  const written = [...declaredColumns(STATEMENTS).keys()].filter((table) => table !== 'versions');
-  await ensureUser(database, login, { select: ['versions'], 'select, insert, update, delete': written });
+  const written = [...declaredColumns(STATEMENTS).keys()].filter((table) => table !== SCHEMA.table);
+  await ensureUser(database, login, { select: [SCHEMA.table], 'select, insert, update, delete': written });
   return pending.map(({ name }) => name);
 }
 
@@ -100,16 +102,9 @@ export async function assertRecordsDatabase(database: Database): Promise<void> {
 }
 
 async function pendingMigrations(database: Database): Promise<readonly Migration[]> {
-  const history = sql<{ name: string; compatible: number }>`select name, compatible from versions`;
-  const { rows } = await history.execute(database).catch(async (error: unknown) => {
-    if (!hasErrno(error, ERRNO.noSuchTable)) throw error;
-    if ((await sql`show tables`.execute(database)).rows.length > 0) throw incomplete(['table versions']);
-    return { rows: [] };
-  });
-  const blocking = rows.find((row) => row.compatible === 0 && !MIGRATIONS.some(({ name }) => name === row.name));
-  if (blocking !== undefined)
-    throw new MigrationRefused(`the Sync database has migration ${blocking.name}, which needs a newer release`);
-  return MIGRATIONS.filter(({ name }) => !rows.some((row) => row.name === name));
+  const tables = (await sql<object>`show tables`.execute(database)).rows.flatMap(Object.values);
+  if (tables.length > 0 && !tables.includes(SCHEMA.table)) throw incomplete([`table ${SCHEMA.table}`]);
+  return unrecordedMigrations(database, SCHEMA);
 }
 
 async function assertComplete(database: Database): Promise<void> {
@@ -118,5 +113,5 @@ async function assertComplete(database: Database): Promise<void> {
 }
 
 function incomplete(gaps: readonly string[]): DatabaseIncomplete {
-  return new DatabaseIncomplete('the Sync database', gaps, 'Use an empty database, or import the whole dump into one');
+  return new DatabaseIncomplete(SCHEMA.subject, gaps, 'Use an empty database, or import the whole dump into one');
 }
