@@ -1,8 +1,8 @@
 /** The child process of `runTask`. Its argument names the task, and its standard input has the task's input. */
 
 import { writeSync } from 'node:fs';
-import { json } from 'node:stream/consumers';
-import type { ErrorFields, Task, TaskMessage } from '../tasks/run-task.ts';
+import { text } from 'node:stream/consumers';
+import { runToJson, type Task } from '../tasks/run-task.ts';
 
 /** By name. Each task is loaded on demand, which saves memory on a small host. */
 const TASKS: Readonly<Record<string, () => Promise<Task<never, unknown>>>> = {
@@ -18,24 +18,10 @@ const TASKS: Readonly<Record<string, () => Promise<Task<never, unknown>>>> = {
 };
 const STANDARD_OUTPUT = 1;
 
-/** Includes the error's other fields, such as `code`. */
-function toFields(error: Error): ErrorFields {
-  const { name, message, cause, ...others } = error;
-  return { ...others, name, message, ...(cause instanceof Error && { cause: toFields(cause) }) };
-}
-
-const lineOf = (message: TaskMessage) => `${JSON.stringify(message)}\n`;
 // The task blocks the event loop. This write also ends the task if the parent was killed.
-const onProgress = (progress: number) => writeSync(STANDARD_OUTPUT, lineOf({ progress }));
+const onProgress = (progress: number) => writeSync(STANDARD_OUTPUT, `${JSON.stringify({ progress })}\n`);
 
-async function run(name = ''): Promise<unknown> {
-  const task = await TASKS[name]?.();
-  if (task === undefined) throw new RangeError(`there is no task ${name}`);
-  return task.run((await json(process.stdin)) as never, onProgress);
-}
-
-const outcome = await run(process.argv[2]).then(
-  (value) => ({ result: { value } }),
-  (error: Error) => ({ error: toFields(error) }),
-);
-process.stdout.write(lineOf(outcome));
+const [, , name = ''] = process.argv;
+const task = await TASKS[name]?.();
+if (task === undefined) throw new RangeError(`there is no task ${name}`);
+process.stdout.write(`${await runToJson(task, await text(process.stdin), onProgress)}\n`);

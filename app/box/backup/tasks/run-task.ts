@@ -25,7 +25,10 @@ interface TaskOptions {
 
 type OnProgress = (fraction: number) => void;
 
-/** A step that blocks for as long as the Sync database is large. Its input and its result are JSON. */
+/**
+ * A step that blocks for as long as the Sync database is large. Its input, result and error pass through JSON in either
+ * process, so test an error's `name` or `code`, not its class.
+ */
 export interface Task<Input, Result> {
   /** Its key in task-process/main.ts. */
   readonly name: string;
@@ -33,13 +36,13 @@ export interface Task<Input, Result> {
 }
 
 /** A line of a child's output. */
-export interface TaskMessage {
+interface TaskMessage {
   readonly progress?: number;
   readonly result?: { readonly value?: unknown };
   readonly error?: ErrorFields;
 }
 
-export interface ErrorFields {
+interface ErrorFields {
   readonly name: string;
   readonly message: string;
   readonly cause?: ErrorFields;
@@ -69,7 +72,14 @@ export async function runTask<Input, Result>(
   progress.print(phase);
   try {
     const isSmall = files.reduce((sum, file) => sum + sizeOf(file), 0) <= IN_PROCESS_BYTES_MAX;
-    return (await (isSmall ? task.run(input, onProgress) : runInChild(task.name, input, onProgress))) as Result;
+    const inputJson = JSON.stringify(input);
+    const { result, error }: TaskMessage = isSmall
+      ? JSON.parse(await runToJson(task, inputJson, onProgress))
+      : await runInChild(task.name, inputJson, onProgress).catch((cause: unknown) => {
+          throw new TaskEnded(`the process of the step "${task.name}" failed`, { cause });
+        });
+    if (error !== undefined) throw toError(error);
+    return result?.value as Result;
   } finally {
     clearInterval(timer);
     progress.print('');
@@ -80,16 +90,21 @@ function sizeOf(file: string): number {
   return statSync(file.startsWith('file:') ? new URL(file) : file, { throwIfNoEntry: false })?.size ?? 0;
 }
 
-async function runInChild(name: string, input: unknown, onProgress: OnProgress): Promise<unknown> {
-  const { result, error } = await awaitChild(name, input, onProgress).catch((cause: unknown) => {
-    throw new TaskEnded(`the process of the step "${name}" failed`, { cause });
-  });
-  if (error !== undefined) throw toError(error);
-  return result?.value;
+/** Runs a task in this process. @returns its outcome, as the JSON of a `TaskMessage` */
+export async function runToJson(
+  task: Task<never, unknown>,
+  inputJson: string,
+  onProgress: OnProgress,
+): Promise<string> {
+  try {
+    return JSON.stringify({ result: { value: await task.run(JSON.parse(inputJson) as never, onProgress) } });
+  } catch (error) {
+    return JSON.stringify({ error: toFields(error as Error) });
+  }
 }
 
 /** @returns the child's last message. @throws Error if the child cannot start, or ends without an outcome */
-async function awaitChild(name: string, input: unknown, onProgress: OnProgress): Promise<TaskMessage> {
+async function runInChild(name: string, inputJson: string, onProgress: OnProgress): Promise<TaskMessage> {
   const path = import.meta.url.endsWith('.ts') ? '../task-process/main.ts' : './backup-task.js';
   const program = fileURLToPath(new URL(path, import.meta.url));
   const child = spawn(process.execPath, [...process.execArgv, '--max-semi-space-size=1', program, name]);
@@ -102,7 +117,7 @@ async function awaitChild(name: string, input: unknown, onProgress: OnProgress):
     if (last.progress !== undefined) onProgress(last.progress);
   });
   // The exit of a child that has not read its input is reported below.
-  child.stdin.on('error', () => undefined).end(JSON.stringify(input));
+  child.stdin.on('error', () => undefined).end(inputJson);
   const [[code, signal], stderr] = await Promise.all([once(child, 'close'), text(child.stderr)]).finally(() =>
     children.delete(child),
   );
@@ -110,6 +125,12 @@ async function awaitChild(name: string, input: unknown, onProgress: OnProgress):
   throw new Error(
     signal === null ? `it exited with ${code}: ${stderr.trim()}` : `it was ended by ${signal}; check the free memory`,
   );
+}
+
+/** Includes the error's other fields, such as `code`. */
+function toFields(error: Error): ErrorFields {
+  const { name, message, cause, ...others } = error;
+  return { ...others, name, message, ...(cause instanceof Error && { cause: toFields(cause) }) };
 }
 
 function toError({ cause, ...fields }: ErrorFields): Error {

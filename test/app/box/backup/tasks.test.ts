@@ -32,6 +32,14 @@ test('a task on a large file runs in another process, and its phase is shown and
 test("a task's error keeps its code", () =>
   expect(runTask(COPY_TASK, [large, join(large, 'copy')], options())).rejects.toMatchObject({ code: 'ENOTDIR' }));
 
+test('a task on a small file runs in this process, but its result and error pass through JSON too', async () => {
+  const run = (work: () => unknown) => runTask({ name: 'here', run: work }, null, { ...options(), files: [] });
+  expect(await run(() => new Date(0))).toBe('1970-01-01T00:00:00.000Z');
+  const error = await run(() => Promise.reject(new RangeError('too far'))).catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ name: 'RangeError', message: 'too far' });
+  expect(error).not.toBeInstanceOf(RangeError);
+});
+
 test('a killed task is not mistaken for a result', async () => {
   const running = runTask(COPY_TASK, [large, `${large}.copy`], options());
   killTasks();
