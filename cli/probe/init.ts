@@ -2,8 +2,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Session } from '../../app/client/client.ts';
-import { explain } from '../../app/platform/text/explain.ts';
-import { CheckError } from '../../app/probe/checks/checklist.ts';
+import { SERVICE_ERRORS } from '../../app/domain/accounts/service-errors.ts';
+import { CheckError, toCheckError } from '../../app/probe/checks/checklist.ts';
 import { clientOf, FIREFOX_SYNC, fetchKeyId, requestToken } from '../../app/probe/checks/tokens.ts';
 import { type ProbeSecret, probeSecretSchema } from '../../app/probe/config.ts';
 import { hasProbe, syncNodesOf } from '../../regions/derived.ts';
@@ -14,6 +14,16 @@ import { openSecretStore } from '../aws/secrets/secret-store.ts';
 import { type SmokeTarget, withTarget } from '../smoke-test/access.ts';
 import { acceptInvitation, invite } from '../smoke-test/account.ts';
 import { checkSyncToken } from '../smoke-test/sync-token.ts';
+
+/** The sign-in errors that only a new account cures. */
+const UNUSABLE_ACCOUNT_ERRORS = [
+  'UNKNOWN_ACCOUNT',
+  'INCORRECT_PASSWORD',
+  'INCORRECT_EMAIL_CASE',
+  'LOGIN_WITH_OTHER_EMAIL',
+  'ACCOUNT_LOCKED',
+  'ACCOUNT_MUST_BE_RESET',
+] as const;
 
 interface ProbeAccount {
   readonly email: string;
@@ -58,7 +68,8 @@ async function trySignIn(target: SmokeTarget, password: string): Promise<Session
   try {
     return await clientOf(target).login({ email: target.email, password, keys: true });
   } catch (error) {
-    if (/returned 40\d .*"errno"/.test(explain(error))) return undefined;
+    const { errno } = toCheckError(error);
+    if (UNUSABLE_ACCOUNT_ERRORS.some((code) => SERVICE_ERRORS[code].errno === errno)) return undefined;
     throw error;
   }
 }

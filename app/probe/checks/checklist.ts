@@ -16,10 +16,17 @@ export type Checks = readonly Check[];
 export class CheckError extends Error {
   readonly verdict: 'failed' | 'skipped' | 'inconclusive';
   readonly isFinal: boolean;
-  constructor(verdict: CheckError['verdict'], detail: string, { isFinal = false } = {}) {
+  /** From the service's error response, if there was one. */
+  readonly errno: number | undefined;
+  constructor(
+    verdict: CheckError['verdict'],
+    detail: string,
+    { isFinal = false, errno }: { isFinal?: boolean; errno?: number } = {},
+  ) {
     super(detail);
     this.verdict = verdict;
     this.isFinal = isFinal;
+    this.errno = errno;
   }
 }
 
@@ -49,7 +56,7 @@ export function createChecklist<Name extends string>(): Checklist<Name> {
   };
 }
 
-function toCheckError(error: unknown): CheckError {
+export function toCheckError(error: unknown): CheckError {
   if (error instanceof CheckError) return error;
   // The client wraps the errors of `fetch`.
   if (error instanceof Error && error.cause instanceof CheckError) return error.cause;

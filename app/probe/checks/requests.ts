@@ -73,8 +73,9 @@ function statusError({ route, status, body, expectedStatus }: UnexpectedResponse
   const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));
   // Only this command writes the account's records, so no outage or delay explains a misjudged precondition.
   const isPreconditionWrong = status === 412 || (expectedStatus === 412 && status === 200);
-  const isFinal = isPreconditionWrong || FINAL_ERRNOS.includes(Object(tryParseJson(body)).errno);
+  const { errno } = Object(tryParseJson(body));
+  const isFinal = isPreconditionWrong || FINAL_ERRNOS.includes(errno);
   const expectation = expectedStatus === 200 ? '' : ` instead of ${expectedStatus}`;
   const detail = `${route} returned ${status}${expectation} ${excerpt}`.trim();
-  return new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', detail, { isFinal });
+  return new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', detail, { isFinal, errno });
 }
