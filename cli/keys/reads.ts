@@ -1,6 +1,6 @@
 /** Implements `picl-idp keys reads`, which finds the events behind the alarm "Keyring or signing key was read". */
 
-import { CloudTrail } from '@aws-sdk/client-cloudtrail';
+import { CloudTrail, paginateLookupEvents } from '@aws-sdk/client-cloudtrail';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws/aws.ts';
 import { type Output, progressLine } from '../../app/platform/terminal/output.ts';
 import { tableLines } from '../../app/platform/terminal/table-lines.ts';
@@ -76,15 +76,12 @@ async function findRecords(options: ReadsOptions, isWanted: (record: TrailRecord
   await withClient(new CloudTrail({ region, ...CLIENT_RETRIES }), async (client) => {
     for (const AttributeValue of EVENT_NAMES) {
       const LookupAttributes = [{ AttributeKey: 'EventName', AttributeValue } as const];
-      let NextToken: string | undefined;
-      do {
-        const request = { LookupAttributes, StartTime: new Date(since), NextToken };
-        const page = await client.lookupEvents(request, timeoutOptions());
+      const request = { LookupAttributes, StartTime: new Date(since) };
+      for await (const page of paginateLookupEvents({ client }, request, timeoutOptions())) {
         const records = (page.Events ?? []).map((event): TrailRecord => JSON.parse(event.CloudTrailEvent ?? '{}'));
         found.push(...records.filter(isWanted));
         progress.print(`searching ${AttributeValue} events, back to ${records.at(-1)?.eventTime ?? 'the start'}`);
-        NextToken = page.NextToken;
-      } while (NextToken !== undefined);
+      }
     }
   })
     .catch((cause: unknown) => {

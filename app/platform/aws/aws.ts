@@ -6,9 +6,16 @@
 const CALL_TIMEOUT_MS = 30_000;
 const TIMEOUT_MESSAGE = `no response within ${CALL_TIMEOUT_MS / 1000} s`;
 
-/** Returns request options that apply the timeout to one call. */
+/**
+ * Returns options that apply the timeout to each request, and so to each page of a paginator. A client's
+ * `requestTimeout` would not cover the response's body, and the SDK would retry it.
+ */
 export function timeoutOptions(): { readonly abortSignal: AbortSignal } {
-  return { abortSignal: AbortSignal.timeout(CALL_TIMEOUT_MS) };
+  return {
+    get abortSignal() {
+      return AbortSignal.timeout(CALL_TIMEOUT_MS);
+    },
+  };
 }
 
 /** Runs `use` with the client, then destroys the client. */
