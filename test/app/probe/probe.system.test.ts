@@ -130,6 +130,8 @@ test('`probe init` keeps an account that works, also on a closed node, and never
     );
   fault = (route) => (route.includes('login') ? [503, '{"errno":201}'] : undefined);
   expect(await createAccount(email).catch(explain)).toContain('returned 503');
+  fault = (route) => (route.includes('login') ? [400, '{"errno":107}'] : undefined);
+  expect(await createAccount(email).catch(explain)).toContain('returned 400');
   fault = () => undefined;
   await setClosed(true);
   expect(await createAccount(email).finally(() => setClosed(false))).toEqual(secret);
