@@ -13,6 +13,7 @@ import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/platform/terminal/
 import { explain } from '../../app/platform/text/explain.ts';
 import {
   BACKUP_AGE_HOURS_MAX,
+  BACKUP_ROLE_OUTPUTS,
   copyVaultArns,
   RETENTION_DAYS,
   storesInVaults,
@@ -30,14 +31,14 @@ import {
 } from '../../lib/model/names.ts';
 import type { Environment, Region, StoreKind } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';
-import { physicalIds } from '../aws/deployed-stack.ts';
+import { findStack, physicalIds } from '../aws/deployed-stack.ts';
 import { selectServingRegions } from '../project/environments.ts';
 import { type JobDeps, runBackupJob, runCopyJob } from './jobs.ts';
 
 /** A job without a retention keeps its backup for ever, and the vault's lock fails it. */
 const Lifecycle = { DeleteAfterDays: RETENTION_DAYS };
-/** The logical ids of the plans' roles in the `data` stack, without the hash that the CDK appends. */
-const ROLE_IDS: Readonly<Record<StoreKind, string>> = { cassandra: 'RingBackupRole', mysql: 'AuroraBackupRole' };
+/** The logical ids of the plans' roles in the `data` stack of 0.10.0, which has no outputs for them. */
+const ROLE_IDS = { cassandra: 'RingBackupRole7D83A83D', mysql: 'AuroraBackupRole9031C8DD' } as const;
 
 export interface OnDemandOptions {
   readonly region?: string;
@@ -179,13 +180,15 @@ async function findNewestBackup(source: Source): Promise<RecoveryPointByBackupVa
 
 async function findRoleArn({ environment, store, region }: Source): Promise<string> {
   const stack = stackName(environment, region, 'data');
-  const ids = await withClient(new CloudFormationClient({ region: region.name }), (client) =>
-    physicalIds(client, stack),
-  );
-  const [, roleName] = [...ids].find(([id]) => id.startsWith(ROLE_IDS[store])) ?? [];
-  if (roleName === undefined)
-    throw new Error(`${stack} has no backup role: run npx picl-idp deploy ${environment.name}`);
-  return stackRoleArn(environment, roleName);
+  return withClient(new CloudFormationClient({ region: region.name }), async (client) => {
+    const { Outputs: outputs = [] } = (await findStack(client, stack)) ?? {};
+    const arn = outputs.find(({ OutputKey }) => OutputKey === BACKUP_ROLE_OUTPUTS[store])?.OutputValue;
+    if (arn !== undefined) return arn;
+    const roleName = (await physicalIds(client, stack)).get(ROLE_IDS[store]);
+    if (roleName === undefined)
+      throw new Error(`${stack} has no backup role: run npx picl-idp deploy ${environment.name}`);
+    return stackRoleArn(environment, roleName);
+  });
 }
 
 async function findResourceArn(source: Source): Promise<string> {

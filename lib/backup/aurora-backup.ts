@@ -1,5 +1,6 @@
 /** Daily snapshots of the accounts' Aurora cluster, which AWS Backup copies to a second account. */
 
+import { CfnOutput } from 'aws-cdk-lib';
 import { CfnBackupSelection } from 'aws-cdk-lib/aws-backup';
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
 import { CfnAlias, CfnKey } from 'aws-cdk-lib/aws-kms';
@@ -7,7 +8,7 @@ import { Construct } from 'constructs';
 import { hasStore, isWitness } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { copyVaultArns, vaultArn } from '../model/backup-names.ts';
+import { BACKUP_ROLE_OUTPUTS, copyVaultArns, vaultArn } from '../model/backup-names.ts';
 import { auroraBackupTagValue, auroraClusterName, BACKUP_TAG } from '../model/names.ts';
 import { accountDecides, allowed, assumedBy, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
@@ -74,6 +75,7 @@ export class AuroraBackup extends Construct {
       backupPlanId: plan.attrBackupPlanId,
       backupSelection: { selectionName: 'accounts', iamRoleArn: role.attrArn, resources: [cluster] },
     });
+    new CfnOutput(this, 'RoleArn', { key: BACKUP_ROLE_OUTPUTS.mysql, value: role.attrArn });
     acknowledge(role, {
       'AwsSolutions-IAM5[Resource::*]': 'AWS Backup lists all clusters, and recovery point ARNs are generated.',
       [`AwsSolutions-IAM5[Resource::${snapshots}]`]: 'Snapshot names are generated. Deletion requires our tag.',

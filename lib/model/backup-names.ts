@@ -14,6 +14,8 @@ export const BACKUP_HOUR_UTC = 9;
 export const BACKUP_AGE_HOURS_MAX = 27;
 /** A box overwrites this object every day, so each backup is one of its versions. */
 export const BOX_BACKUP_KEY = 'picl-idp.tar.gz';
+/** The outputs of the `data` stack with the ARNs of the plans' roles. */
+export const BACKUP_ROLE_OUTPUTS = { cassandra: 'CassandraBackupRoleArn', mysql: 'AuroraBackupRoleArn' } as const;
 
 /** The account and region of a vault or bucket. */
 export interface BackupLocation {

@@ -119,14 +119,24 @@ describe('with Cassandra, Aurora and a second account', () => {
     expect(backup.copyJobs.map(({ State }) => State)).toEqual(Array(7).fill('COMPLETED'));
   });
 
+  test.each([
+    ['its outputs', 'cloudformation:ListStackResources', {}],
+    ['the resources of 0.10.0, which has no outputs', 'cloudformation:DescribeStacks', { Stacks: { member: [{}] } }],
+  ])("a stack's roles are found in %s", async (_where, emptied, response) => {
+    const original = aws.operations[emptied];
+    aws.operations[emptied] = () => response;
+    await run('start').finally(() => Object.assign(aws.operations, { [emptied]: original }));
+    expect(backup.backupJobs.map(({ State }) => State)).toEqual(Array(4).fill('COMPLETED'));
+  });
+
   test('a region that is down does not stop the backups of the other', async () => {
-    const { 'cloudformation:ListStackResources': list } = aws.operations;
-    aws.operations['cloudformation:ListStackResources'] = (call, caller) =>
+    const { 'cloudformation:DescribeStacks': list } = aws.operations;
+    aws.operations['cloudformation:DescribeStacks'] = (call, caller) =>
       call.region === EAST ? list?.(call, caller) : Promise.reject(new Error('down'));
     const result = await captureCommand((output) =>
       runOnDemand(aws.environment, 'start', { json: false }, { output, clock }),
     );
-    Object.assign(aws.operations, { 'cloudformation:ListStackResources': list });
+    Object.assign(aws.operations, { 'cloudformation:DescribeStacks': list });
     expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('ring-4 in us-west-2 FAILED') });
     expect(backup.backupJobs.map(({ State }) => State)).toEqual(Array(4).fill('COMPLETED'));
   });
