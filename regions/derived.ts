@@ -11,8 +11,8 @@ const MAX_SERVING_REGIONS = 2;
 const SYNC_BUDGET_DOLLARS = 1000;
 
 /** Returns `shape.twoRegions`. @throws RangeError for a single-instance environment. */
-export function twoRegionsOf({ name, shape }: Environment): TwoRegions {
-  if (!('twoRegions' in shape)) throw new RangeError(`${name} is a single-instance environment`);
+export function twoRegionsOf({ name, kind, shape }: Environment): TwoRegions {
+  if (kind === 'box') throw new RangeError(`${name} is a single-instance environment`);
   return shape.twoRegions;
 }
 
@@ -29,13 +29,13 @@ export function isPrimary(environment: Environment, { name }: Region): boolean {
 }
 
 /** The regions that serve clients, with the primary first. */
-export function servingRegions({ regions, shape }: Environment): readonly Region[] {
-  return 'twoRegions' in shape ? regions.slice(0, MAX_SERVING_REGIONS) : regions;
+export function servingRegions({ regions, kind }: Environment): readonly Region[] {
+  return kind === 'cluster' ? regions.slice(0, MAX_SERVING_REGIONS) : regions;
 }
 
 /** The region whose single Cassandra node breaks ties between the serving regions, if any. */
-export function witnessRegion({ regions, shape }: Environment): Region | undefined {
-  return 'twoRegions' in shape && 'region' in shape.twoRegions.witness ? regions[MAX_SERVING_REGIONS] : undefined;
+export function witnessRegion({ regions, kind, shape }: Environment): Region | undefined {
+  return kind === 'cluster' && 'region' in shape.twoRegions.witness ? regions[MAX_SERVING_REGIONS] : undefined;
 }
 
 /** Whether the region is the environment's witness. */
@@ -44,8 +44,8 @@ export function isWitness(environment: Environment, region: Region): boolean {
 }
 
 /** The stores that a clustered environment deploys: one, or both during a move. */
-export function declaredStores({ shape, regions }: Environment): readonly StoreKind[] {
-  if (!('twoRegions' in shape)) return [];
+export function declaredStores({ kind, shape, regions }: Environment): readonly StoreKind[] {
+  if (kind === 'box') return [];
   const { store, mysql } = shape.twoRegions;
   const hasCassandra = store !== 'mysql' || regions.some(({ ringNodes }) => ringNodes.length > 0);
   return [...(hasCassandra ? (['cassandra'] as const) : []), ...(mysql ? (['mysql'] as const) : [])];
@@ -56,8 +56,8 @@ export function hasStore(environment: Environment, store: StoreKind): boolean {
 }
 
 /** The store that the services use. Undefined for a single-instance environment. */
-export function servingStore({ shape }: Environment): StoreKind | undefined {
-  return 'twoRegions' in shape ? (shape.twoRegions.store ?? 'cassandra') : undefined;
+export function servingStore({ kind, shape }: Environment): StoreKind | undefined {
+  return kind === 'cluster' ? (shape.twoRegions.store ?? 'cassandra') : undefined;
 }
 
 /** The serving region that is not `region`, if there is one. */
@@ -75,7 +75,7 @@ export interface Sync extends Omit<SyncSettings, 'region' | 'budgetDollarsAMonth
 
 /** The environment's first storage node. Undefined without `sync`, or if its region does not serve, which a rule reports. */
 export function syncOf(environment: Environment): Sync | undefined {
-  const settings = 'twoRegions' in environment.shape ? environment.shape.twoRegions.sync : undefined;
+  const settings = environment.kind === 'cluster' ? environment.shape.twoRegions.sync : undefined;
   if (settings === undefined) return undefined;
   const regionName = settings.region ?? primaryRegion(environment).name;
   const region = servingRegions(environment).find(({ name }) => name === regionName);
@@ -126,8 +126,8 @@ export function totalBudgetDollars(environment: Environment): number {
 }
 
 /** Whether the environment has load generators. */
-export function hasGenerators({ shape }: Environment): boolean {
-  return 'twoRegions' in shape && shape.twoRegions.generators !== undefined;
+export function hasGenerators({ kind, shape }: Environment): boolean {
+  return kind === 'cluster' && shape.twoRegions.generators !== undefined;
 }
 
 export function isSignUpOpen({ signUp }: Environment): boolean {
@@ -135,8 +135,8 @@ export function isSignUpOpen({ signUp }: Environment): boolean {
 }
 
 /** Whether the environment asks for the probe, a synthetic user. */
-export function hasProbe({ shape }: Environment): boolean {
-  return 'twoRegions' in shape && shape.twoRegions.probe === true;
+export function hasProbe({ kind, shape }: Environment): boolean {
+  return kind === 'cluster' && shape.twoRegions.probe === true;
 }
 
 /** The instance types and sizes of the serving infrastructure, for reuse in another environment. */
@@ -147,8 +147,8 @@ export function sizesOf({ clusters, logRouters, ring, search }: TwoRegions): Ser
 type ServingSizes = Pick<TwoRegions, 'clusters' | 'logRouters' | 'ring' | 'search'>;
 
 /** The names of the certificate signing keys in KMS. Empty if keysigners hold the key in memory. */
-export function idpKeysInKms({ shape }: Environment): readonly string[] {
-  return 'twoRegions' in shape ? (shape.twoRegions.idpKeysInKms?.keys ?? []) : [];
+export function idpKeysInKms({ kind, shape }: Environment): readonly string[] {
+  return kind === 'cluster' ? (shape.twoRegions.idpKeysInKms?.keys ?? []) : [];
 }
 
 /** The kinds of AMI that a region needs: `ring` for Cassandra nodes, and `service` for all other instances. */

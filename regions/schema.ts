@@ -6,7 +6,7 @@ import { backups } from './backups.ts';
 import { amiId, integerBetween, listOf, regionName, sentence, stringMatching, trueOrFalse } from './fields.ts';
 import { REGION_CIDR } from './network-plan.ts';
 import { security } from './security.ts';
-import { oneMachine, twoRegions } from './shape.ts';
+import { type OneMachine, oneMachine, type TwoRegions, twoRegions } from './shape.ts';
 
 export {
   type KnownSettings,
@@ -236,7 +236,27 @@ export const environmentSchema = z.strictObject({
   ),
 });
 
-export type Environment = Readonly<z.infer<typeof environmentSchema>>;
+/** The complete definition of one environment: its account, regions, domain names and size. */
+export type EnvironmentConfig = z.infer<typeof environmentSchema>;
+
+interface BoxEnvironment extends Readonly<EnvironmentConfig> {
+  readonly kind: 'box';
+  readonly shape: { readonly oneMachine: OneMachine };
+}
+
+interface ClusterEnvironment extends Readonly<EnvironmentConfig> {
+  readonly kind: 'cluster';
+  readonly shape: { readonly twoRegions: TwoRegions };
+}
+
+/** A loaded environment, whose `kind` names the case of its `shape`. A cluster has one or two serving regions. */
+export type Environment = BoxEnvironment | ClusterEnvironment;
+
+export function withKind(config: EnvironmentConfig): Environment {
+  const { shape } = config;
+  return 'oneMachine' in shape ? { ...config, kind: 'box', shape } : { ...config, kind: 'cluster', shape };
+}
+
 export type Region = Environment['regions'][number];
 export type Zone = Region['zones'][number];
 export type RingNode = Region['ringNodes'][number];

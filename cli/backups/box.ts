@@ -65,9 +65,8 @@ export async function listOrRestoreBox(
   await runRestore(environment, backup, options, terminal.output);
 }
 
-function assertIsBoxWithBackups({ name, shape, keepsData }: Environment): void {
-  if (!('oneMachine' in shape))
-    throw new Error(`${name} is not a box: use npx picl-idp ring restore or cluster restore`);
+function assertIsBoxWithBackups({ name, kind, keepsData }: Environment): void {
+  if (kind === 'cluster') throw new Error(`${name} is not a box: use npx picl-idp ring restore or cluster restore`);
   if (!keepsData) throw new Error(`${name} has no backups, because it does not set keepsData`);
 }
 

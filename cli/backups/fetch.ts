@@ -47,8 +47,7 @@ export async function fetchCopies(environment: Environment, options: FetchOption
   const { profile, backup: day, json } = options;
   const { output } = deps;
   const account = secondAccount(environment);
-  if ('oneMachine' in environment.shape)
-    throw new Error(`${name} is a box: use npx picl-idp backups restore --from-copy`);
+  if (environment.kind === 'box') throw new Error(`${name} is a box: use npx picl-idp backups restore --from-copy`);
   const regions = selectServingRegions(environment, options.region);
   const stsRegion = options.region ?? primaryRegion(environment).name;
   await requireAccount({ account, region: stsRegion, profile });

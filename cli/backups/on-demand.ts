@@ -94,8 +94,8 @@ export async function runOnDemand(
 
 /** @throws Error if AWS Backup has no plan for the environment. */
 function listSources(environment: Environment, regionNames: readonly string[]): readonly Source[] {
-  const { name, shape, keepsData, backups } = environment;
-  if ('oneMachine' in shape)
+  const { name, kind, keepsData, backups } = environment;
+  if (kind === 'box')
     throw new Error(`${name} is a box, which makes its own backups: see "Box backup is missing" in docs/runbook.md`);
   const hasPlan = (store: StoreKind) => (store === 'cassandra' ? keepsData : backups?.copyToAccount !== undefined);
   const stores = storesInVaults(environment).filter(hasPlan);

@@ -28,8 +28,8 @@ export async function readAccountState(
   context: Context,
   { waitForStacks }: { readonly waitForStacks: boolean },
 ): Promise<AccountState> {
-  const { name, regions, shape } = context.environment;
-  const regionNames = [...regions.map((region) => region.name), ...('twoRegions' in shape ? [ROUTE_53_REGION] : [])];
+  const { name, regions, kind } = context.environment;
+  const regionNames = [...regions.map((region) => region.name), ...(kind === 'cluster' ? [ROUTE_53_REGION] : [])];
   let found = await findStacks(name, regionNames);
   requireTags(found, []);
   const warnings = await searchOtherRegions(name, regionNames, found);

@@ -51,7 +51,7 @@ export async function readHealth(context: Context, region: string): Promise<Heal
 export async function verifyRegion(context: Context, region: string, baseline?: Health): Promise<readonly string[]> {
   // When CloudFormation replaces a cluster's instances, it waits until the new ones are healthy. It does not wait for a
   // region's first instances, or for a box (an environment on a single instance).
-  const isBox = 'oneMachine' in context.environment.shape;
+  const isBox = context.environment.kind === 'box';
   const mayBeBooting = isBox || baseline === undefined;
   const smokeChecks = await repeatSmokeTest(context, region, { bootTimeoutMs: mayBeBooting ? BOOT_TIMEOUT_MS : 0 });
   if (baseline !== undefined) requireNoRegression(region, findRegressions(baseline.checks, smokeChecks));

@@ -83,7 +83,7 @@ export async function runDeployCommand(
     await requireAccount({ account: environment.account, region });
     if (!options.plan) {
       // Later steps reach a clustered environment's databases and dbwriters through SSM tunnels.
-      const isClustered = 'twoRegions' in environment.shape;
+      const isClustered = environment.kind === 'cluster';
       if (isClustered) services.requireTunnels();
       lockRequest = acquireLock(name, { region, takeOver: options.unlock === true, signal: interruption.signal });
       await lockRequest;

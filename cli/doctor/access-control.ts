@@ -9,9 +9,9 @@ const GUIDE = 'docs/aws/access-control.md';
 const ROLES_SHOWN_MAX = 3;
 
 export const secretPoliciesCheck = checkOf('secret policies', async ({ environment }) => {
-  const { account, keepsData, security, shape } = environment;
+  const { account, keepsData, security, kind } = environment;
   // A box keeps its secrets on its volume.
-  if ('oneMachine' in shape) return undefined;
+  if (kind === 'box') return undefined;
   if (security?.roles === undefined) {
     const detail = 'none, so any principal with broad Secrets Manager permissions can read the keys';
     return keepsData ? warning(detail, `set security.roles (${GUIDE})`) : undefined;

@@ -33,7 +33,7 @@ export const backupCopiesCheck: Check = {
   async run({ environment }) {
     if (!environment.keepsData) return [];
     const account = environment.backups?.copyToAccount;
-    const isBox = 'oneMachine' in environment.shape;
+    const isBox = environment.kind === 'box';
     const checks: { subject: string; run: () => Promise<Result> }[] = [];
     if (isBox) {
       const subject = `backups ${primaryRegion(environment).name}`;

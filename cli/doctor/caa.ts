@@ -30,7 +30,7 @@ export async function checkCaaRecords(
   { environment, stacks }: Pick<CheckContext, 'environment' | 'stacks'>,
   resolveCaa: ResolveCaa,
 ): Promise<readonly Finding[]> {
-  const isBox = 'oneMachine' in environment.shape;
+  const isBox = environment.kind === 'box';
   const issuer = isBox ? LETS_ENCRYPT : ACM;
   const acmDomainNames = resourcesOf(stacks, 'AWS::CertificateManager::Certificate').flatMap(
     ({ resource: { Properties } }) =>

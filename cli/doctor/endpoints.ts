@@ -10,7 +10,7 @@ import { type Check, checkEach, fault, ok, type Result, warning } from './findin
 export const dbwriterIsolationCheck: Check = {
   name: 'dbwriter isolation',
   async run({ environment }) {
-    if ('oneMachine' in environment.shape || syncOf(environment) !== undefined) return [];
+    if (environment.kind === 'box' || syncOf(environment) !== undefined) return [];
     const result = environment.security?.isolateDbwriters
       ? ok('configured: dbwriters reach AWS only through VPC endpoints')
       : warning(

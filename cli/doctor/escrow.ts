@@ -9,7 +9,7 @@ export const escrowCheck: Check = {
   name: 'key escrow',
   async run({ environment }) {
     // The backups of a box include its secrets.
-    const needsEscrow = environment.keepsData && 'twoRegions' in environment.shape;
+    const needsEscrow = environment.keepsData && environment.kind === 'cluster';
     if (!needsEscrow && environment.backups?.escrowKey === undefined) return [];
     return [{ subject: escrowCheck.name, ...(await checkEscrow(environment)) }];
   },

@@ -78,7 +78,7 @@ function assertNoConflict(environmentName: string, plan: readonly PlannedImport[
 }
 
 function stepsAfterReplacing(environment: Environment): readonly string[] {
-  if ('oneMachine' in environment.shape) return [];
+  if (environment.kind === 'box') return [];
   return [
     ...(hasStore(environment, 'cassandra')
       ? [`Run npx picl-idp cluster init ${environment.name} --store cassandra.`]

@@ -10,5 +10,5 @@ import { openManagedSecrets } from './secrets-manager.ts';
 /** @throws WrongAccount */
 export async function openSecretHolder(environment: Environment, cleanup: DisposableStack): Promise<SecretHolder> {
   await requireAccount({ account: environment.account, region: primaryRegion(environment).name });
-  return 'oneMachine' in environment.shape ? openBoxSecrets(environment) : openManagedSecrets(environment, cleanup);
+  return environment.kind === 'box' ? openBoxSecrets(environment) : openManagedSecrets(environment, cleanup);
 }

@@ -22,8 +22,8 @@ export const OPERATOR_SETTINGS_FILE = 'operator-settings.json';
 
 export function operatorSettingsOf(environments: readonly Environment[]): OperatorSettings {
   return Object.fromEntries(
-    environments.flatMap(({ name, shape }) => {
-      if (!('twoRegions' in shape)) return [];
+    environments.flatMap(({ name, kind, shape }) => {
+      if (kind === 'box') return [];
       const { daysKept: retentionDays, machines: nodeCount } = shape.twoRegions.search;
       return [[name, { 'search.daysKept': retentionDays, 'search.machines': nodeCount }]];
     }),

@@ -3,7 +3,7 @@
 import { addressAt, overlaps } from '../../regions/cidr.ts';
 import { bakingAccount } from '../../regions/derived.ts';
 import { subnetCidr } from '../../regions/network-plan.ts';
-import type { Environment, Region, TwoRegions, Zone } from '../../regions/schema.ts';
+import { type Environment, type Region, type TwoRegions, withKind, type Zone } from '../../regions/schema.ts';
 import { type Audience, sizeBox, sizeClusters } from './sizing.ts';
 
 export type ZoneName = Pick<Zone, 'name' | 'id'>;
@@ -101,7 +101,7 @@ export function describeTradeOffs(topology: Topology): string {
 export function buildEnvironment(answers: Answers, others: readonly Environment[]): Environment {
   const { name, account, publicZone, domain, size } = answers;
   const baker = others.filter(({ images }) => images === 'recorded').map(bakingAccount)[0] ?? account;
-  return {
+  return withKind({
     name,
     account,
     regions: buildRegions(answers, others),
@@ -118,13 +118,13 @@ export function buildEnvironment(answers: Answers, others: readonly Environment[
     keepsData: true,
     security: { recordSessions: true, permissionsBoundary: true, ...answers.security },
     shape: size === 'box' ? { oneMachine: sizeBox(answers) } : { twoRegions: buildClusters(answers) },
-  };
+  });
 }
 
 export function withBudget(draft: Environment, { dollarsAMonth, syncDollarsAMonth }: Estimate): Environment {
   const budgetFor = (dollars: number) => Math.ceil((dollars * BUDGET_FACTOR) / 10) * 10;
   const environment = { ...structuredClone(draft), budgetDollarsAMonth: budgetFor(dollarsAMonth - syncDollarsAMonth) };
-  const sync = 'twoRegions' in environment.shape ? environment.shape.twoRegions.sync : undefined;
+  const sync = environment.kind === 'cluster' ? environment.shape.twoRegions.sync : undefined;
   if (sync) sync.budgetDollarsAMonth = budgetFor(syncDollarsAMonth);
   return environment;
 }

@@ -23,13 +23,17 @@ const COMMENTS: Readonly<Record<string, string>> = {
     'Sync storage. Sizes are per node. The budget is for all nodes, and is added to that of the environment.',
 };
 
-export function environmentSource(environment: Environment, exportName: string, isInClone: boolean): string {
-  const [type, typeModule] = isInClone ? ['Environment', './schema.ts'] : ['EnvironmentConfig', 'picl-idp/cdk'];
+export function environmentSource(
+  { kind: _, ...environment }: Environment,
+  exportName: string,
+  isInClone: boolean,
+): string {
+  const typeModule = isInClone ? './schema.ts' : 'picl-idp/cdk';
   return `/** The ${environment.name} environment. After a change, run \`npx picl-idp snapshots\`. */
 
-import type { ${type} } from '${typeModule}';
+import type { EnvironmentConfig } from '${typeModule}';
 
-${render(environment, `export const ${exportName} = `, '')} as const satisfies ${type};
+${render(environment, `export const ${exportName} = `, '')} as const satisfies EnvironmentConfig;
 `;
 }
 

@@ -52,7 +52,7 @@ interface KeyRead {
 
 export async function printKeyReads(environment: Environment, options: ReadsOptions, output: Output): Promise<void> {
   const { name, account } = environment;
-  if ('oneMachine' in environment.shape) throw new Error(`${name} is a box, which keeps its keys on its volume`);
+  if (environment.kind === 'box') throw new Error(`${name} is a box, which keeps its keys on its volume`);
   const region = requireRegion(servingRegions(environment), options.region).name;
   await requireAccount({ account, region });
   const keys = declaredSecrets(environment).filter(({ kind }) => kind === 'sealing-keyring' || kind === 'key-set');

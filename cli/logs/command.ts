@@ -108,7 +108,7 @@ async function connectToOpenSearch(name: string, url: string | undefined): Promi
   ]);
   if (url !== undefined) return connectTo(url);
   const environment = loadEnvironment(name);
-  if ('twoRegions' in environment.shape) return connectToEnvironment(environment);
+  if (environment.kind === 'cluster') return connectToEnvironment(environment);
   throw new Error(
     `${environment.name} is a single instance without OpenSearch: open an SSM session on it and run ${INSTANCE_COMMAND}`,
   );

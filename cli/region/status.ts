@@ -37,8 +37,8 @@ export interface Endpoint {
 
 /** Requests the heartbeats from this host, because Route 53 does not probe a check that is disabled. */
 export async function readEndpoints(environment: Environment, deps: StatusDeps): Promise<readonly Endpoint[]> {
-  const { name, shape, accountsName, tokensName } = environment;
-  if ('oneMachine' in shape) throw new Error(`${name} is a box, which has no health checks and no other region`);
+  const { name, kind, accountsName, tokensName } = environment;
+  if (kind === 'box') throw new Error(`${name} is a box, which has no health checks and no other region`);
   const requests = servingRegions(environment).flatMap((region) =>
     [accountsName, tokensName].map(async (publicName) => {
       const host = regionalName(publicName, region);

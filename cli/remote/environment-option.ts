@@ -17,7 +17,7 @@ async function targetEnvironment(command: Command): Promise<void> {
   const name: string | undefined = command.getOptionValue('environment');
   if (name === undefined) return;
   const environment = await importEnvironment(name);
-  if ('oneMachine' in environment.shape) {
+  if (environment.kind === 'box') {
     // A box keeps its secrets on its volume, so the action is replaced by the same command on the instance.
     command.action(async () => {
       const { runOnBox } = await import('./box.ts');

@@ -38,7 +38,7 @@ export async function withTarget<Result>(
   return await use({
     accountsUrl: accountsUrl(environment),
     tokensUrl: tokensUrl(environment),
-    storageUrl: 'oneMachine' in environment.shape ? tokensUrl(environment) : own?.nodeUrl,
+    storageUrl: environment.kind === 'box' ? tokensUrl(environment) : own?.nodeUrl,
     otherStorageUrl: nodes.find((node) => node !== own)?.nodeUrl,
     // The SES mailbox simulator never bounces this address. It is fixed, so a run replaces what a killed run left.
     email: `success+picl-idp-${accountName}@simulator.amazonses.com`,
@@ -49,8 +49,8 @@ export async function withTarget<Result>(
 
 /** Connects to a region's load balancers. */
 export function regionalDispatcher(environment: Environment, regionName: string): Dispatcher {
-  const { shape, regions, accountsName, tokensName } = environment;
-  const region = 'oneMachine' in shape ? undefined : regions.find(({ name }) => name === regionName);
+  const { kind, regions, accountsName, tokensName } = environment;
+  const region = kind === 'box' ? undefined : regions.find(({ name }) => name === regionName);
   // A storage node has only one name, from whichever region it is used.
   const hostOf = (name: string) =>
     region && [accountsName, tokensName].includes(name) ? regionalName(name, region) : name;
@@ -64,7 +64,7 @@ export type Operator = Pick<
 
 /** Connects on first use. @param cleanup closes the tunnel. */
 export function createOperator(environment: Environment, region: string, cleanup: AsyncDisposableStack): Operator {
-  if ('oneMachine' in environment.shape) return boxOperator(environment);
+  if (environment.kind === 'box') return boxOperator(environment);
   let dbwriters: Awaited<ReturnType<typeof reachDbwriters>> | undefined;
   cleanup.defer(() => dbwriters?.close());
   const call = async <Result>(send: (writer: Operator) => Promise<Result>) => {

@@ -32,7 +32,7 @@ export class CopiesStack extends Stack {
     const location = new CfnRule(this, 'Location');
     location.addAssertion(Fn.conditionEquals(Aws.ACCOUNT_ID, account), `Deploy this stack in account ${account}.`);
     location.addAssertion(Fn.conditionContains(regions, Aws.REGION), `Deploy this stack in ${regions.join(' and ')}.`);
-    if ('oneMachine' in environment.shape) new BoxBucket(this, 'Backups', { environment, account });
+    if (environment.kind === 'box') new BoxBucket(this, 'Backups', { environment, account });
     else this.addVaults(environment, account);
   }
 

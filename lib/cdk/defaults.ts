@@ -1,11 +1,7 @@
 /** Completes the short definition of an environment that `picl-idp/cdk` accepts. */
 
 import { hash } from 'node:crypto';
-import type * as z from 'zod';
-import type { environmentSchema } from '../../regions/schema.ts';
-
-/** The complete definition of one environment: its account, regions, domain names and size. */
-export type EnvironmentConfig = z.input<typeof environmentSchema>;
+import type { EnvironmentConfig } from '../../regions/schema.ts';
 
 type RegionConfig = EnvironmentConfig['regions'][number];
 type ZoneConfig = RegionConfig['zones'][number];

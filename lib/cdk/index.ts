@@ -21,7 +21,8 @@ import { createTopology } from '../stacks/topology.ts';
 import { type EnvironmentProps, withDefaults } from './defaults.ts';
 import { type EnvironmentResources, importResources } from './resources.ts';
 
-export type { EnvironmentConfig, EnvironmentProps, RegionProps, ZoneProps } from './defaults.ts';
+export type { EnvironmentConfig } from '../../regions/schema.ts';
+export type { EnvironmentProps, RegionProps, ZoneProps } from './defaults.ts';
 export type { EnvironmentResources, ServiceName } from './resources.ts';
 
 export interface IdentityServiceProps {

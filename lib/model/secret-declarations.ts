@@ -183,7 +183,7 @@ const DATABASE_ROLES = {
  * locally.
  */
 export function secretDeclarations(environment: Environment): readonly SecretDeclaration[] {
-  if ('oneMachine' in environment.shape) return [];
+  if (environment.kind === 'box') return [];
   const [, ...secondaryRegions] = environment.regions.map(({ name }) => name);
   const [, ...secondaryServingRegions] = servingRegions(environment).map(({ name }) => name);
   const servingSecrets = [

@@ -84,7 +84,7 @@ export class RegionNetwork extends Construct {
     const attachment = this.addInternet(kindsWithAccess(this.kinds, 'internet'));
     this.natGateways =
       attachment === undefined ? [] : this.addNat(kindsWithAccess(this.kinds, 'nat'), { natGateways, attachment });
-    this.zoneId = 'twoRegions' in environment.shape ? this.addPrivateZone(environment) : undefined;
+    this.zoneId = environment.kind === 'cluster' ? this.addPrivateZone(environment) : undefined;
   }
 
   /** The ID of the private hosted zone. @throws RangeError for a single-instance environment, which has none. */

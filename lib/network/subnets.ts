@@ -42,7 +42,7 @@ const SERVING_REGION_KINDS: readonly SubnetKind[] = [
 /** Maps each of a region's subnet kinds to its internet access. */
 export function subnetKinds(environment: Environment, region: Region): ReadonlyMap<SubnetKind, Reach> {
   const kinds: readonly SubnetKind[] = [
-    ...('oneMachine' in environment.shape ? (['box'] as const) : clusteredKinds(environment, region)),
+    ...(environment.kind === 'box' ? (['box'] as const) : clusteredKinds(environment, region)),
     ...(environment.images === 'built' ? (['imageBuilder'] as const) : []),
   ];
   return new Map(kinds.map((kind) => [kind, INTERNET_ACCESS[kind]]));

@@ -34,7 +34,7 @@ export function createTopology(
 
 function createEnvironment(scope: Construct, options: TwoRegionsOptions): void {
   const { environment } = options;
-  if ('twoRegions' in environment.shape) {
+  if (environment.kind === 'cluster') {
     createTwoRegions(scope, options);
     return;
   }

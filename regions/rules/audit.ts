@@ -16,7 +16,7 @@ export const AUDIT_RULES: readonly Rule[] = [
     rule: 'isolateDbwriters needs a twoRegions environment, because a single instance runs all services',
     check: ({ locations }) =>
       locations
-        .filter(({ environment }) => environment.security?.isolateDbwriters && 'oneMachine' in environment.shape)
+        .filter(({ environment }) => environment.security?.isolateDbwriters && environment.kind === 'box')
         .map(({ label }) => ({ path: `${label}.security.isolateDbwriters`, got: true })),
   },
 ];

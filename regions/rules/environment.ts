@@ -157,8 +157,8 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     check: ({ locations }) =>
       locations
         .filter(
-          ({ environment: { keepsData, mail, shape } }) =>
-            !keepsData && mail.via === 'sink' && 'twoRegions' in shape && shape.twoRegions.generators === undefined,
+          ({ environment: { keepsData, mail, kind, shape } }) =>
+            !keepsData && mail.via === 'sink' && kind === 'cluster' && shape.twoRegions.generators === undefined,
         )
         .map(({ at, environment }) => ({ path: `${at}.mail.via`, got: environment.mail.via })),
   },
@@ -225,7 +225,7 @@ function keepsDataInAccount(
 }
 
 function isEphemeral({ environment }: EnvironmentLocation): boolean {
-  return 'twoRegions' in environment.shape && !environment.keepsData;
+  return environment.kind === 'cluster' && !environment.keepsData;
 }
 
 function publicNames(locations: readonly EnvironmentLocation[]) {

@@ -36,8 +36,8 @@ export const PAGER_RULES: readonly Rule[] = [
 ];
 
 /** Each of these regions has urgent alarms: a witness has those of its Cassandra node. */
-function alarmRegions({ regions, shape, keepsData }: Environment): readonly string[] {
+function alarmRegions({ regions, kind, keepsData }: Environment): readonly string[] {
   const names = regions.map(({ name }) => name);
-  if ('twoRegions' in shape) return [...new Set([...names, ROUTE_53_METRICS_REGION])];
+  if (kind === 'cluster') return [...new Set([...names, ROUTE_53_METRICS_REGION])];
   return keepsData ? names : [];
 }

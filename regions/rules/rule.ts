@@ -72,7 +72,7 @@ export function regionLocations({ locations }: Candidates): readonly RegionLocat
 /** Every serving region of every `twoRegions` environment. */
 export function servingLocations(candidates: Candidates): readonly RegionLocation[] {
   return regionLocations(candidates).filter(
-    ({ environment, region }) => 'twoRegions' in environment.shape && servingRegions(environment).includes(region),
+    ({ environment, region }) => environment.kind === 'cluster' && servingRegions(environment).includes(region),
   );
 }
 
@@ -93,8 +93,8 @@ export function ringNodeLocations(candidates: Candidates): readonly RingNodeLoca
 /** Every `twoRegions` environment; `at` is for example `prod.shape.twoRegions`. */
 export function twoRegionsLocations({ locations }: Candidates): readonly TwoRegionsLocation[] {
   return locations.flatMap((location) => {
-    const { shape } = location.environment;
-    return 'twoRegions' in shape
+    const { kind, shape } = location.environment;
+    return kind === 'cluster'
       ? [{ ...location, at: `${location.at}.shape.twoRegions`, twoRegions: shape.twoRegions }]
       : [];
   });

@@ -35,7 +35,7 @@ export const SIZE_RULES: readonly Rule[] = [
     rule: 'a oneMachine environment must have exactly one region',
     check: ({ locations }) =>
       locations
-        .filter(({ environment }) => 'oneMachine' in environment.shape && environment.regions.length > 1)
+        .filter(({ environment }) => environment.kind === 'box' && environment.regions.length > 1)
         .map(({ at, environment }) => ({ path: `${at}.regions`, got: regionNames(environment) })),
   },
   {
@@ -44,7 +44,7 @@ export const SIZE_RULES: readonly Rule[] = [
     check: ({ locations }) =>
       locations.flatMap(({ at, environment }) =>
         environment.regions.flatMap(({ ringNodes }, index) =>
-          'oneMachine' in environment.shape && ringNodes.length > 0
+          environment.kind === 'box' && ringNodes.length > 0
             ? [{ path: `${at}.regions[${index}].ringNodes`, got: ringNodes.map(({ name }) => name) }]
             : [],
         ),
@@ -207,8 +207,8 @@ interface InstanceTypeLocation {
 }
 
 function instanceTypeLocations(candidates: Candidates): readonly InstanceTypeLocation[] {
-  const singleInstanceTypes = candidates.locations.flatMap(({ at, environment: { shape } }) =>
-    'oneMachine' in shape ? [instanceTypeLocation(`${at}.shape.oneMachine`, shape.oneMachine, MEMORY_MIN_GIB)] : [],
+  const singleInstanceTypes = candidates.locations.flatMap(({ at, environment: { kind, shape } }) =>
+    kind === 'box' ? [instanceTypeLocation(`${at}.shape.oneMachine`, shape.oneMachine, MEMORY_MIN_GIB)] : [],
   );
   const clusterTypes = clusterLocations(candidates).map(({ at, size }) =>
     instanceTypeLocation(at, size, MEMORY_MIN_GIB),

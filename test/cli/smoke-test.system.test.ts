@@ -17,7 +17,7 @@ import {
   existingUser,
 } from '../../cli/smoke-test/existing-user.ts';
 import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS } from '../../cli/smoke-test/smoke-test.ts';
-import { type Environment, environmentSchema } from '../../regions/schema.ts';
+import { type Environment, withKind } from '../../regions/schema.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import { startBox } from '../../tools/rigs/box.ts';
 import { dev } from '../fixtures/regions/dev.ts';
@@ -45,7 +45,7 @@ beforeAll(async () => {
   });
   url = proxy.url;
   const { host } = new URL(url);
-  environment = { ...environmentSchema.parse(dev), accountsName: host, tokensName: host };
+  environment = { ...withKind(dev), accountsName: host, tokensName: host };
   aws = await startSsmAccount(dev.account, cleanup);
   const box = await startBox({ isInMemory: true, parameters: proxy.boxParameters });
   cleanup.defer(async () => void (await box.stop()));

@@ -104,7 +104,7 @@ describe('a run that lists the acknowledged findings, without validation', () =>
   test('prints each rule with its reason as a sentence, and its locations', () => {
     const lines = second.stdout.trimEnd().split('\n');
     const reasons = lines.filter((line) => !line.startsWith('  '));
-    const hasTwoRegions = loadEnvironments().environments.some(({ shape }) => 'twoRegions' in shape);
+    const hasTwoRegions = loadEnvironments().environments.some(({ kind }) => kind === 'cluster');
     expect(reasons.length).toBeGreaterThan(hasTwoRegions ? 10 : 0);
     expect(reasons.filter((line) => !/^(AwsSolutions-[A-Z]+\d+|[FW]\d+): [A-Z].+ .+\.$/.test(line))).toEqual([]);
     expect(lines.filter((line) => line.startsWith('  ') && !/^ {2}\d+ x [a-z]+\/\S+$/.test(line))).toEqual([]);

@@ -122,7 +122,7 @@ test(
     await expect(run(program, ['keys', 'init', 'no-such'], options())).rejects.toMatchObject({
       stderr: `picl-idp: environment: got "no-such", allowed: ${environments.map(({ name }) => name).join(', ')}\n`,
     });
-    for (const { name } of environments.filter(({ shape }) => 'oneMachine' in shape)) {
+    for (const { name } of environments.filter(({ kind }) => kind === 'box')) {
       const filled = await run(program, ['keys', 'init', name], options());
       expect(filled.stdout).toBe(`${name} declares no secrets: its single instance generates them\n`);
     }

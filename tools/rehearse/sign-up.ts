@@ -29,7 +29,7 @@ export async function signUp(
   { environment, operator, writerRegion = primaryRegion(environment).name }: SignUpDeps,
   onStep: (line: string) => void,
 ): Promise<Credentials> {
-  const hasStorage = 'oneMachine' in environment.shape || syncOf(environment) !== undefined;
+  const hasStorage = environment.kind === 'box' || syncOf(environment) !== undefined;
   const options = {
     accountsUrl: `https://${environment.accountsName}`,
     tokensUrl: `https://${environment.tokensName}/1.0/sync/1.5`,

@@ -85,9 +85,9 @@ export async function start({ environment, only, keep, vm, assembly, json }: Sta
   process.exitCode = Number(code ?? 1);
 }
 
-function vmImageKind({ name, shape }: Environment, stacks: readonly AssembledStack[]): ImageKind {
+function vmImageKind({ name, kind }: Environment, stacks: readonly AssembledStack[]): ImageKind {
   if (process.arch !== 'x64') throw new Error(`--vm needs an x64 host, but this one is ${process.arch}`);
-  if ('oneMachine' in shape) return 'service';
+  if (kind === 'box') return 'service';
   if (readImagePlans(stacks).some(({ kind }) => kind === 'ring')) return 'ring';
   throw new RangeError(`--vm: ${name} bakes no image for a box or for Cassandra`);
 }

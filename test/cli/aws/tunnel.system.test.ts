@@ -22,7 +22,7 @@ import { excludeContacts } from '../../../cli/cassandra/ring/session.ts';
 import { cassandraCheck } from '../../../cli/doctor/cassandra.ts';
 import { openRoute } from '../../../cli/mysql/aurora/route.ts';
 import { createOperator, regionalDispatcher } from '../../../cli/smoke-test/access.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { descendantProcesses } from '../../../tools/rigs/processes.ts';
 import { eventually } from '../../../tools/waiting.ts';
 import { prod } from '../../fixtures/regions/prod.ts';
@@ -30,7 +30,7 @@ import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { startSsmAccount } from '../../support/cli/ssm-account.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
-const PROD = environmentSchema.parse(prod);
+const PROD = withKind(prod);
 const HOST = 'dbwriter.internal.idp.example.org';
 const OPTIONS = { environment: 'prod', region: 'us-east-1', via: ['webhead'], host: HOST, remotePort: 443 } as const;
 const caFile = join(tempDir(), 'ca.pem');

@@ -6,7 +6,7 @@ import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import { SSM } from '@aws-sdk/client-ssm';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { asObject } from '../../../cli/topology/assembly.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { ADMINISTRATOR_KEY, OPERATOR_KEY } from '../../../tools/rehearse/aws/operator.ts';
 import { single } from '../../fixtures/regions/single.ts';
 import { runIn } from '../../support/stacks/checkout.ts';
@@ -20,7 +20,7 @@ const SECURITY = "security: { roles: { operators: ['idp-operator'] }, permission
 let project: Project;
 
 beforeAll(async () => {
-  project = await openProject(environmentSchema.parse(single));
+  project = await openProject(withKind(single));
 });
 afterAll(() => project.close());
 

@@ -3,7 +3,7 @@
 import { cpSync, globSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { single } from '../../fixtures/regions/single.ts';
 import { type OperatorShell, openOperatorShell } from './support/printed-commands.ts';
 import { DEPLOYED, LOCK_WRITES, openProject, type Project, UNCHANGED } from './support/project.ts';
@@ -14,7 +14,7 @@ let project: Project;
 let shell: OperatorShell;
 
 beforeAll(async () => {
-  const environment = environmentSchema.parse(single);
+  const environment = withKind(single);
   project = await openProject(environment);
   // In a clone, npx can run the package's `prepare` script.
   for (const file of ['.npmrc', ...globSync('tsconfig.*.json')]) cpSync(file, join(project.root, file));

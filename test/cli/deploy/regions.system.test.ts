@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { DEPLOYED, LOCK_WRITES, openProject } from './support/project.ts';
 
 test('stops before any change, and finds a region that regions/ no longer lists', async () => {
   await using cleanup = new AsyncDisposableStack();
-  const project = cleanup.adopt(await openProject(environmentSchema.parse(mysqltest)), ({ close }) => close());
+  const project = cleanup.adopt(await openProject(withKind(mysqltest)), ({ close }) => close());
   const bothRegions = project.assembly('both');
   const clockAt = (time: string) => ({ CLOCK_AHEAD_MS: String(Date.parse(time) - Date.now()) });
   expect(await project.deploy(['--yes', ...bothRegions], {}, clockAt('2027-01-01T02:00Z'))).toMatchObject({

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { clearFailedCreation } from '../../../cli/deploy/failed-creation.ts';
 import { type AssembledStack, asArray, resourcesOf } from '../../../cli/topology/assembly.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS } from '../../../tools/moto/moto.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { prod } from '../../fixtures/regions/prod.ts';
@@ -15,7 +16,7 @@ const TEST_TIMEOUT_MS = 240_000;
 
 let aws: StandInAccount;
 beforeAll(async () => {
-  aws = await startStandInAccount(prod);
+  aws = await startStandInAccount(withKind(prod));
   Object.assign(process.env, aws.env);
   await aws.addImagesOf(STACKS);
   for (const [region, [stack]] of Map.groupBy(STACKS, ({ region }) => region))

@@ -10,7 +10,7 @@ import { CfnDomain } from 'aws-cdk-lib/aws-opensearchservice';
 import { examine } from '../../../cli/doctor/examine.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
 import { primaryRegion } from '../../../regions/derived.ts';
-import type { Environment } from '../../../regions/schema.ts';
+import { type Environment, withKind } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { type Build, type TestAssembly, writeAssembly } from '../../support/cli/assembly.ts';
 import { captureCommand, piclIdp } from '../../support/cli/picl-idp.ts';
@@ -61,7 +61,7 @@ function regionsWithZone(name: string, id: string): Environment['regions'] {
 function environmentWith(changes: Partial<Environment> = {}): Environment {
   const regions = regionsWithZone('us-east-1b', 'use1-az1');
   const publicZone = { id: account.zoneId, name: 'idp.example.org' };
-  return { ...PROD, regions, publicZone, shape: DEV.shape, security: undefined, ...changes };
+  return withKind({ ...PROD, regions, publicZone, shape: DEV.shape, security: undefined, ...changes });
 }
 
 /** Resolves to the hosted zone's name servers, in another case and order, which must not matter. */

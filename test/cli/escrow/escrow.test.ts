@@ -10,7 +10,7 @@ import { exportSecrets } from '../../../cli/escrow/export.ts';
 import { createKeyFile, writeEscrowFile } from '../../../cli/escrow/file.ts';
 import { importEscrow } from '../../../cli/escrow/import.ts';
 import { planImport } from '../../../cli/escrow/plan.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { environmentSchema, withKind } from '../../../regions/schema.ts';
 import { dev } from '../../fixtures/regions/dev.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { startSsmAccount } from '../../support/cli/ssm-account.ts';
@@ -33,7 +33,7 @@ test('only the private key opens an export, and only for its own environment', a
     `${file} has these secrets of prod, exported at 2026-12-24T09:00:00Z: sealing-keyring\n`,
   );
   const options = { file, key, dryRun: false, recreate: false, json: false };
-  await expect(importEscrow(environmentSchema.parse(dev), options, SILENT)).rejects.toThrow(
+  await expect(importEscrow(withKind(dev), options, SILENT)).rejects.toThrow(
     'got the secrets of prod (a.example), allowed: those of dev',
   );
   await createKeyFile(otherKey);
@@ -117,7 +117,7 @@ test('a box that lost its secrets gets them back, and SSM sees none of them', as
     mkdirSync(secrets);
     await openFolderSecrets(secrets, undefined);
   };
-  const environment = environmentSchema.parse({ ...dev, backups: { escrowKey: await createKeyFile(key) } });
+  const environment = withKind({ ...dev, backups: { escrowKey: await createKeyFile(key) } });
   const doctor = async () =>
     (await escrowCheck.run({ environment, stacks: [], fix: false, resolveNs: async () => [] }))[0]?.verdict;
   const options = { file, key, dryRun: false, recreate: false, json: false };

@@ -2,12 +2,12 @@
 
 import { beforeEach, expect, jest, test } from '@jest/globals';
 import type { GlobalDatabase } from '../../../cli/aws/rds.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 
 const EAST = 'us-east-1';
 const WEST = 'us-west-2';
-const environment = environmentSchema.parse(mysqltest);
+const environment = withKind(mysqltest);
 const IDLE: GlobalDatabase = {
   resourceId: 'id',
   status: 'available',
@@ -83,7 +83,7 @@ test.each<[typeof script, string]>([
 test('doctor fails on different versions, and warns without a maintenance window', async () => {
   const { checkPatchLevels } = await import('../../../cli/doctor/aurora-patches.ts');
   const withoutWindow = structuredClone(environment);
-  if ('twoRegions' in withoutWindow.shape) delete withoutWindow.shape.twoRegions.mysql?.maintenanceWindow;
+  if (withoutWindow.kind === 'cluster') delete withoutWindow.shape.twoRegions.mysql?.maintenanceWindow;
   expect(await checkPatchLevels(environment, IDLE.regions)).toMatchObject({ verdict: 'ok' });
   expect(await checkPatchLevels(withoutWindow, IDLE.regions)).toMatchObject({
     verdict: 'warning',

@@ -23,7 +23,7 @@ import { rdsRootsOf } from '../../../cli/aws/secrets/mysql-login.ts';
 import { requireWriterInPrimary } from '../../../cli/destroy/aurora.ts';
 import { auroraCheck } from '../../../cli/doctor/aurora.ts';
 import { REGIONS } from '../../../regions/aws-facts.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { createCredentials, type MysqlServer, startMysqlServer } from '../../../tools/mysql/server.ts';
 import type { Member } from '../../../tools/rehearse/aurora/global-database.ts';
 import { memoryTmpdir } from '../../../tools/rigs/memory-tmpdir.ts';
@@ -79,7 +79,7 @@ async function fail(line: string): Promise<string> {
 
 async function doctorProblems(): Promise<readonly string[]> {
   const context = { stacks: account.stacks, fix: false, contact: undefined, resolveNs: async () => [] };
-  const findings = await auroraCheck.run({ ...context, environment: environmentSchema.parse(mysqltest) });
+  const findings = await auroraCheck.run({ ...context, environment: withKind(mysqltest) });
   return findings.filter(({ verdict }) => verdict !== 'ok').map(({ detail }) => detail);
 }
 

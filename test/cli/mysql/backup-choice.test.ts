@@ -2,12 +2,12 @@
 
 import { beforeEach, expect, jest, test } from '@jest/globals';
 import type { AuroraWriter } from '../../../cli/mysql/aurora/access.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 
 const EAST = 'us-east-1';
 const WEST = 'us-west-2';
-const environment = environmentSchema.parse(mysqltest);
+const environment = withKind(mysqltest);
 const day = (number: number) => new Date(Date.UTC(2026, 11, number));
 const clusterSince = (createdAt: Date) => ({
   ClusterCreateTime: createdAt,

@@ -16,7 +16,7 @@ import { declaredSecrets } from '../../../cli/aws/secrets/declared-secrets.ts';
 import { fillSecrets } from '../../../cli/aws/secrets/fill.ts';
 import { openSecretStore } from '../../../cli/aws/secrets/secret-store.ts';
 import { syncNodeUrl, twoRegionsOf } from '../../../regions/derived.ts';
-import type { Environment } from '../../../regions/schema.ts';
+import { type Environment, withKind } from '../../../regions/schema.ts';
 import { startMoto } from '../../../tools/moto/moto.ts';
 import { type MysqlServer, startMysqlServer } from '../../../tools/mysql/server.ts';
 import type { Operations } from '../../../tools/rehearse/aws/api-proxy.ts';
@@ -33,7 +33,7 @@ import { prodWithTwoNodes } from './support/two-nodes.ts';
 
 jest.setTimeout(600_000);
 const PROD = prodWithTwoNodes();
-const ON_MYSQL: Environment = { ...PROD, shape: { twoRegions: { ...twoRegionsOf(PROD), store: 'mysql' } } };
+const ON_MYSQL: Environment = withKind({ ...PROD, shape: { twoRegions: { ...twoRegionsOf(PROD), store: 'mysql' } } });
 const service = 'sync-1.5';
 const nodeIn = (region: string, mysql: () => MysqlServer) => ({
   region,

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { explain } from '../../../app/platform/text/explain.ts';
 import { drain, undrain } from '../../../cli/region/drain.ts';
 import { printStatus } from '../../../cli/region/status.ts';
-import type { Environment } from '../../../regions/schema.ts';
+import { type Environment, withKind } from '../../../regions/schema.ts';
 import { AwsApiError } from '../../../tools/rehearse/aws/response.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { captureCommand } from '../../support/cli/picl-idp.ts';
@@ -187,7 +187,7 @@ describe('undrain', () => {
 
   test('lets an operator at a terminal stop after reading the conditions of a promotion', async () => {
     const { twoRegions } = Object(aws.environment.shape);
-    const environment = { ...aws.environment, shape: { twoRegions: { ...twoRegions, store: 'mysql' } } };
+    const environment = withKind({ ...aws.environment, shape: { twoRegions: { ...twoRegions, store: 'mysql' } } });
     expect(await run(undrain, EAST, { environment, reply: '' })).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('After a promotion'),

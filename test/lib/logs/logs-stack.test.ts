@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readLogRouterConfig } from '../../../app/services/log-router/config.ts';
 import { extractScript, readUserData } from '../../../cli/topology/user-data.ts';
-import { type Environment, environmentSchema } from '../../../regions/schema.ts';
+import { type Environment, withKind } from '../../../regions/schema.ts';
 import { LOADTEST, onlyIn, PROD, regionOf, resourcesIn } from '../../support/construct-stack.ts';
 import { sharedTopology, stackNamed } from '../../support/topology/assembly.ts';
 import { rulesOf } from '../../support/topology/rules-of.ts';
@@ -308,8 +308,8 @@ describe('the archive', () => {
 });
 
 function withSearchMachines(machines: number): Environment {
-  if (!('twoRegions' in LOADTEST.shape)) throw new Error('loadtest is a single-instance environment');
+  if (LOADTEST.kind === 'box') throw new Error('loadtest is a single-instance environment');
   const { twoRegions } = LOADTEST.shape;
   const shape = { twoRegions: { ...twoRegions, search: { ...twoRegions.search, machines } } };
-  return environmentSchema.parse({ ...LOADTEST, shape });
+  return withKind({ ...LOADTEST, shape });
 }

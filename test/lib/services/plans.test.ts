@@ -9,7 +9,7 @@ import { keysignerPlan } from '../../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../../lib/services/tokenserver.ts';
 import { webheadPlan } from '../../../lib/services/webhead.ts';
 import { twoRegionsOf } from '../../../regions/derived.ts';
-import { type Environment, environmentSchema } from '../../../regions/schema.ts';
+import { type Environment, withKind } from '../../../regions/schema.ts';
 import { DEV, LOADTEST, PROD, regionOf } from '../../support/construct-stack.ts';
 
 const EAST = regionOf(PROD, 0);
@@ -259,7 +259,7 @@ test.each([
   [{ signUpAllow: ['example.org', 'a%b@example.com'] }, 'closed', 'example.org,a%b@example.com', 'true'],
   [{ signUp: 'open' }, 'open', undefined, 'true'],
 ])('with %j, the dbwriters are told that sign-up is %s', (fields, policy, allowed, hasForm) => {
-  const environment = environmentSchema.parse({ ...PROD, signUp: undefined, ...fields });
+  const environment = withKind({ ...PROD, signUp: undefined, ...Object(fields) });
   const { settings } = dbwriterPlan(environment, EAST);
   expect([settings['DBWRITER_SIGN_UP'], settings['DBWRITER_SIGN_UP_ALLOW']]).toEqual([policy, allowed]);
   expect(webheadPlan(environment, EAST).settings['WEBHEAD_SIGN_UP_FORM'] ?? 'true').toBe(hasForm);

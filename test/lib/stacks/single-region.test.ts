@@ -7,7 +7,7 @@ import { dataLostWith } from '../../../cli/guard/stateful.ts';
 import { keyOf, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { ringPlan } from '../../../lib/model/ring-plan.ts';
 import { environmentFaults } from '../../../regions/environments.ts';
-import { environmentSchema } from '../../../regions/schema.ts';
+import { withKind } from '../../../regions/schema.ts';
 import { generateDocuments } from '../../../tools/docs/documents.ts';
 import { reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
 import { expectSoundPlan } from '../../cli/review/support/sound-plan.ts';
@@ -29,15 +29,15 @@ const SINGLE_LOADTEST = stacksAfter({ 'loadtest.regions[1]': undefined }, 'loadt
 describe('a single region', () => {
   test('satisfies every rule, with one data center of three replicas', () => {
     expect(environmentFaults([single])).toEqual([]);
-    expect(ringPlan(environmentSchema.parse(single)).dataCentres).toEqual([
+    expect(ringPlan(withKind(single)).dataCentres).toEqual([
       { name: 'us-east-1', holds: 'everything', replicationFactor: 3 },
     ]);
   });
 
   test('cannot be fenced or removed', () =>
-    expect(
-      environmentTarget(environmentSchema.parse(single), { contact: undefined, lostRegion: 'us-east-1' }),
-    ).rejects.toThrow('us-east-1 is the only region of single: no other region can serve without it'));
+    expect(environmentTarget(withKind(single), { contact: undefined, lostRegion: 'us-east-1' })).rejects.toThrow(
+      'us-east-1 is the only region of single: no other region can serve without it',
+    ));
 
   test('has no peering stack', () =>
     expect(SINGLE_PROD.map(({ layer }) => layer).sort()).toEqual(

@@ -3,14 +3,14 @@
  */
 
 import { primaryRegion, twoRegionsOf } from '../../../regions/derived.ts';
-import type { Environment } from '../../../regions/schema.ts';
+import { type Environment, withKind } from '../../../regions/schema.ts';
 import { PROD, regionOf } from '../../support/construct-stack.ts';
 
 /** @param name use a unique name to isolate a test from state left by others. */
 export function smallEnvironment(name: string): Environment {
   const primary = primaryRegion(PROD);
   const twoRegions = twoRegionsOf(PROD);
-  return {
+  return withKind({
     ...PROD,
     name,
     regions: [
@@ -19,5 +19,5 @@ export function smallEnvironment(name: string): Environment {
       regionOf(PROD, 2),
     ],
     shape: { twoRegions: { ...twoRegions, sync: undefined, ring: { ...twoRegions.ring, replicationFactor: 1 } } },
-  };
+  });
 }

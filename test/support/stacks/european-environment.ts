@@ -3,7 +3,7 @@
 import { type AssembledStack, readAssembly } from '../../../cli/topology/assembly.ts';
 import { imagesOf } from '../../../lib/model/image/machine-image.ts';
 import { createTwoRegions } from '../../../lib/stacks/two-regions.ts';
-import type { Environment, Region } from '../../../regions/schema.ts';
+import { type Environment, type Region, withKind } from '../../../regions/schema.ts';
 import { emptyApp } from '../../support/construct-stack.ts';
 
 /** @param network the first two octets of its /16. */
@@ -24,7 +24,7 @@ export function regionAt(name: string, zonePrefix: string, network: string, firs
 
 export function europeanEnvironment(changes: Partial<Environment> = {}): Environment {
   const size = { instanceType: 't4g.small', machinesMin: 2, machinesMax: 2 };
-  return {
+  return withKind({
     name: 'perf',
     account: '444455556666',
     regions: [regionAt('eu-central-1', 'euc1', '10.7', 1), regionAt('eu-west-1', 'euw1', '10.8', 3)],
@@ -50,7 +50,7 @@ export function europeanEnvironment(changes: Partial<Environment> = {}): Environ
       },
     },
     ...changes,
-  };
+  });
 }
 
 export function synthesized(environment: Environment): readonly AssembledStack[] {

@@ -60,9 +60,9 @@ interface Rehearsal {
 
 /** @throws Error for an environment that keeps data, has no generators, or has closed sign-up */
 export function environmentTarget(environment: Environment, rehearsal?: Rehearsal): Target {
-  const { name, keepsData, shape } = environment;
+  const { name, keepsData, kind, shape } = environment;
   if (keepsData) throw new Error(`--target: ${name} keeps data, and a load test fills its target with test accounts`);
-  if (!('twoRegions' in shape) || shape.twoRegions.generators === undefined)
+  if (kind === 'box' || shape.twoRegions.generators === undefined)
     throw new Error(
       `--target: ${name} has no generators; load it from this host with --target ${accountsUrl(environment)}`,
     );

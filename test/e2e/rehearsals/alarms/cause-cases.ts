@@ -6,7 +6,7 @@ import { createLogCertificate } from '../../../../app/cli/keys/log-certificates.
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { mailSinkAddress } from '../../../../lib/services/mail-sink.ts';
 import { mysqltest } from '../../../../regions/mysqltest.ts';
-import { environmentSchema } from '../../../../regions/schema.ts';
+import { withKind } from '../../../../regions/schema.ts';
 import { eventually, until } from '../../../../tools/waiting.ts';
 import { minuteOf, type Span } from '../../../support/alarms/evaluator.ts';
 import { followRunbook, prints, runbookSection } from '../../../support/runbook.ts';
@@ -183,7 +183,7 @@ export function causeCases(rehearsal: () => TestRehearsal, recorder: () => Recor
         let minute = idle;
         await moveScript(route, withoutScript);
         await whileBlocked('dbwriter', `sns.${FIRST_REGION}.amazonaws.com`, () =>
-          whileBlocked('dbwriter', mailSinkAddress(environmentSchema.parse(mysqltest)), async () => {
+          whileBlocked('dbwriter', mailSinkAddress(withKind(mysqltest)), async () => {
             const deletion = ['destroyAccount', { email, password, sessionToken }] as const;
             await eventually(() => call(rehearsal(), FIRST_REGION, deletion, ACCOUNTS_URL), RETRIES);
             minute = await repeating(signUp, 10_000, () => wait(125_000).then(measureMinute));
