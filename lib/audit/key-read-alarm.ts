@@ -32,7 +32,7 @@ export function addKeyReadAlarm(scope: Construct, alarms: Alarms, options: KeyRe
     eventPattern: keyReadPattern(options),
   });
   alarms.add('KeyRead', {
-    article: 'Keyring or signing key was read',
+    title: 'Keyring or signing key was read',
     metric: { namespace: 'AWS/Events', name: 'TriggeredRules', statistic: 'Sum', dimensions: { RuleName: rule.ref } },
     when: 'above',
     threshold: 0,

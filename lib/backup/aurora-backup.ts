@@ -10,7 +10,7 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { BACKUP_ROLE_OUTPUTS, copyVaultArns, vaultArn } from '../model/backup-names.ts';
 import { auroraBackupTagValue, auroraClusterName, BACKUP_TAG } from '../model/names.ts';
-import { accountDecides, allowed, assumedBy, policy } from '../model/policy.ts';
+import { allowed, assumedBy, delegateToIam, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 import { copiesInto, createDailyPlan, createVault } from './vault.ts';
 
@@ -39,7 +39,7 @@ export class AuroraBackup extends Construct {
       description: `Aurora snapshots that were copied back to ${name} in ${region.name}`,
       enableKeyRotation: true,
       pendingWindowInDays: keyDeletionDays(environment),
-      keyPolicy: policy([accountDecides(environment)]),
+      keyPolicy: policy([delegateToIam(environment)]),
     });
     retainWith(environment, key);
     new CfnAlias(this, 'Alias', { aliasName: `alias/picl-idp/${name}/mysql-backups`, targetKeyId: key.attrKeyId });

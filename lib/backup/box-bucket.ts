@@ -7,7 +7,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { BOX_BACKUP_KEY, boxBucketName, RETENTION_DAYS } from '../model/backup-names.ts';
 import { roleNamePrefix, stackRoleArn } from '../model/names.ts';
-import { accountItself, allowedTo, type PolicyStatement, policy } from '../model/policy.ts';
+import { accountPrincipal, allowedTo, type PolicyStatement, policy } from '../model/policy.ts';
 import { retainWith } from '../retention.ts';
 
 /** What a box does with its backup object. It cannot delete a version. */
@@ -79,7 +79,7 @@ export class BoxBucket extends Construct {
       },
     ];
     if (account !== environment.account) {
-      const source = accountItself(environment);
+      const source = accountPrincipal(environment);
       statements.push(
         allowedTo(source, BOX_BACKUP_ACTIONS, [`${bucketArn}/${BOX_BACKUP_KEY}`], { ArnLike: boxRole }),
         allowedTo(source, ['s3:ListBucketVersions'], [bucketArn]),

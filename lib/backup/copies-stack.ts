@@ -8,7 +8,7 @@ import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { fetchRoleName, secondAccount, storesInVaults, vaultArn } from '../model/backup-names.ts';
 import { pascal } from '../model/names.ts';
-import { accountDecides, allowed, assumedBy, policy } from '../model/policy.ts';
+import { allowed, assumedBy, delegateToIam, policy } from '../model/policy.ts';
 import { KEEP_KEY_ENABLED } from '../mysql/aurora.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 import { BoxBucket } from './box-bucket.ts';
@@ -42,7 +42,7 @@ export class CopiesStack extends Stack {
       enableKeyRotation: true,
       pendingWindowInDays: keyDeletionDays(environment),
       keyPolicy: policy([
-        accountDecides({ ...environment, account }),
+        delegateToIam({ ...environment, account }),
         KEEP_KEY_ENABLED,
         ...sharesKeyWithBackup(environment.account),
       ]),

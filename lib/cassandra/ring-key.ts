@@ -6,7 +6,7 @@ import { isWitness } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { sharesKeyWithBackup } from '../backup/vault.ts';
 import { autoScalingRoleArn, ringKeyAlias } from '../model/names.ts';
-import { accountDecides, type PolicyStatement, policy } from '../model/policy.ts';
+import { delegateToIam, type PolicyStatement, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 
 export interface RingKeyProps {
@@ -46,7 +46,7 @@ function keyPolicy(environment: Environment): readonly PolicyStatement[] {
   const thisKey = '*';
   return [
     // Delegates access control to the account's IAM policies.
-    accountDecides(environment),
+    delegateToIam(environment),
     {
       Sid: 'AutoScalingMakesDisks',
       Effect: 'Allow',

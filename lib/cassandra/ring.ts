@@ -108,30 +108,40 @@ export class Ring extends Construct {
 
   private allowReplication({ environment, region }: RingProps): void {
     const { nodes } = this;
-    allow(this, 'NodesToNodes', { from: nodes, to: nodes, port: STORAGE_PORT, why: 'replication within the region' });
+    allow(this, 'NodesToNodes', {
+      from: nodes,
+      to: nodes,
+      port: STORAGE_PORT,
+      reason: 'replication within the region',
+    });
     for (const otherRegion of environment.regions.filter(({ name }) => name !== region.name)) {
       const peers = { cidr: kindCidr(otherRegion, 'ring') };
       const name = pascal(otherRegion.name);
-      const why = `cross-region replication with ${otherRegion.name}`;
-      allow(this, `NodesTo${name}`, { from: nodes, to: peers, port: STORAGE_PORT, why });
-      allow(this, `${name}ToNodes`, { from: peers, to: nodes, port: STORAGE_PORT, why });
+      const reason = `cross-region replication with ${otherRegion.name}`;
+      allow(this, `NodesTo${name}`, { from: nodes, to: peers, port: STORAGE_PORT, reason });
+      allow(this, `${name}ToNodes`, { from: peers, to: nodes, port: STORAGE_PORT, reason });
     }
   }
 
   private allowMachines({ endpoints, logs }: RingProps): void {
     const from = this.machines;
-    allow(this, 'MachinesToEndpoints', { from, to: endpoints, port: HTTPS_PORT, why: 'AWS API calls' });
-    allow(this, 'MachinesToLogs', { from, to: logs, port: LOG_PORT, why: 'log shipping' });
+    allow(this, 'MachinesToEndpoints', { from, to: endpoints, port: HTTPS_PORT, reason: 'AWS API calls' });
+    allow(this, 'MachinesToLogs', { from, to: logs, port: LOG_PORT, reason: 'log shipping' });
   }
 
   private allowBalancer(from: SecurityGroup): void {
     const to = this.nodes;
-    allow(this, 'BalancerToNodes', { from, to, port: CQL_PORT, why: 'port-forwarded CQL connections from operators' });
+    allow(this, 'BalancerToNodes', {
+      from,
+      to,
+      port: CQL_PORT,
+      reason: 'port-forwarded CQL connections from operators',
+    });
     allow(this, 'BalancerAsksNodes', {
       from,
       to,
       port: HEALTH_PORT,
-      why: 'health checks',
+      reason: 'health checks',
     });
   }
 }

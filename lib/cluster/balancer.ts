@@ -222,12 +222,12 @@ export function allowInternet(
     from: INTERNET,
     to: securityGroup,
     port: HTTPS_PORT,
-    why: `client requests to ${name}`,
+    reason: `client requests to ${name}`,
   });
   allow(scope, 'HttpFromInternet', {
     from: INTERNET,
     to: securityGroup,
     port: HTTP_PORT,
-    why: 'redirect from HTTP to HTTPS',
+    reason: 'redirect from HTTP to HTTPS',
   });
 }

@@ -6,7 +6,7 @@ import { CfnIPSet, CfnLoggingConfiguration, CfnWebACL, CfnWebACLAssociation } fr
 import { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { HEARTBEAT_PATH } from '../cluster/balancer.ts';
-import { accountItself, allowedTo, policy } from '../model/policy.ts';
+import { accountPrincipal, allowedTo, policy } from '../model/policy.ts';
 
 const WINDOW_SECONDS = 300;
 /** Request logs identify users, so they are kept only long enough to investigate a recent attack. */
@@ -127,7 +127,7 @@ export class Firewall extends Construct {
       description: `requests that the firewall of ${name} blocked`,
       enableKeyRotation: true,
       keyPolicy: policy([
-        allowedTo(accountItself(environment), ['kms:*'], ['*']),
+        allowedTo(accountPrincipal(environment), ['kms:*'], ['*']),
         allowedTo(
           { Service: `logs.${region.name}.amazonaws.com` },
           ['kms:Encrypt', 'kms:Decrypt', 'kms:ReEncrypt*', 'kms:GenerateDataKey*', 'kms:DescribeKey'],

@@ -40,9 +40,9 @@ export class Generators extends Construct {
       from,
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'load test requests to the public endpoints',
+      reason: 'load test requests to the public endpoints',
     });
-    allow(this, 'ToEndpoints', { from, to: endpoints, port: HTTPS_PORT, why: 'SSM sessions' });
+    allow(this, 'ToEndpoints', { from, to: endpoints, port: HTTPS_PORT, reason: 'SSM sessions' });
     const group = createMachineGroup(this, 'Machines', {
       environment,
       role: 'generator',

@@ -23,25 +23,25 @@ export class BakeAccess extends Construct {
   constructor(scope: Construct, id: string, { vpcId, endpoints }: BakeAccessProps) {
     super(scope, id);
     const buildGroup = new SecurityGroup(this, 'BakingGroup', { vpcId, name: 'machines that bake images' });
-    // Build instances call AWS APIs and download OS packages, Node and Cassandra. `why` is the rule's description.
+    // Build instances call AWS APIs and download OS packages, Node and Cassandra. `reason` is the rule's description.
     allow(this, 'Https', {
       from: buildGroup,
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'AWS API calls, and downloads of OS packages, Node and Cassandra',
+      reason: 'AWS API calls, and downloads of OS packages, Node and Cassandra',
     });
     allow(this, 'Http', {
       from: buildGroup,
       to: INTERNET,
       port: HTTP_PORT,
-      why: 'downloads of signed OS packages',
+      reason: 'downloads of signed OS packages',
     });
     if (endpoints !== undefined) {
       allow(this, 'Endpoints', {
         from: buildGroup,
         to: endpoints,
         port: HTTPS_PORT,
-        why: 'Image Builder runs its steps',
+        reason: 'Image Builder runs its steps',
       });
     }
     this.securityGroupId = buildGroup.groupId;

@@ -34,7 +34,7 @@ export class RemoteSearch extends Construct {
       from: routers,
       to: { cidr: kindCidr(primary, 'search') },
       port: HTTPS_PORT,
-      why: `cross-region log indexing in the OpenSearch domain of ${primary.name}`,
+      reason: `cross-region log indexing in the OpenSearch domain of ${primary.name}`,
     });
   }
 }

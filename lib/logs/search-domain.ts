@@ -8,7 +8,7 @@ import { servingRegions } from '../../regions/derived.ts';
 import type { Environment, Region, TwoRegions } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { internalName, searchDomainArn, searchDomainName } from '../model/names.ts';
-import { accountItself, allowedTo, policy } from '../model/policy.ts';
+import { accountPrincipal, allowedTo, policy } from '../model/policy.ts';
 import { HTTPS_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { allow, SecurityGroup } from '../network/security-group.ts';
@@ -56,8 +56,8 @@ export class SearchDomain extends Construct {
     const domain = this.addDomain(props, securityGroup);
     this.endpoint = domain.attrDomainEndpoint;
     addSearchName(this, { environment, network, endpoint: this.endpoint });
-    const why = 'indexing logs, and port-forwarded searches from operators';
-    allow(this, 'FromRouters', { from: props.routers, to: securityGroup, port: HTTPS_PORT, why });
+    const reason = 'indexing logs, and port-forwarded searches from operators';
+    allow(this, 'FromRouters', { from: props.routers, to: securityGroup, port: HTTPS_PORT, reason });
     for (const otherRegion of servingRegions(environment)) {
       if (otherRegion === region) continue;
       const from = { cidr: kindCidr(otherRegion, 'logRouter') };
@@ -65,7 +65,7 @@ export class SearchDomain extends Construct {
         from,
         to: securityGroup,
         port: HTTPS_PORT,
-        why: `${why}: ${otherRegion.name}`,
+        reason: `${reason}: ${otherRegion.name}`,
       });
     }
   }
@@ -113,7 +113,7 @@ export class SearchDomain extends Construct {
       // The policy cannot list roles: some are created later in other regions, and AWS rejects principals that do not
       // exist.
       accessPolicies: policy([
-        allowedTo(accountItself(environment), ['es:ESHttp*'], [`${searchDomainArn(environment)}/*`]),
+        allowedTo(accountPrincipal(environment), ['es:ESHttp*'], [`${searchDomainArn(environment)}/*`]),
       ]),
       logPublishingOptions: { ES_APPLICATION_LOGS: { enabled: true, cloudWatchLogsLogGroupArn: errorLog.arn } },
       softwareUpdateOptions: { autoSoftwareUpdateEnabled: true },

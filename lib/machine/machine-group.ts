@@ -9,7 +9,7 @@ import type { MachineRole } from '../model/machine-role.ts';
 import type { SecurityGroup } from '../network/security-group.ts';
 import { InstanceRole, type InstanceRoleProps } from './instance-role.ts';
 import { createLaunchTemplate } from './launch-template.ts';
-import { sendsLines } from './log-agent.ts';
+import { sendsLogs } from './log-agent.ts';
 import type { SettingsFile } from './user-data.ts';
 
 /** The health check grace period: twice the time from an instance's launch to its first response. */
@@ -47,8 +47,8 @@ export function createMachineGroup(scope: Construct, id: string, props: MachineG
   const { profileArn } = new InstanceRole(scope, 'Role', {
     name,
     secretReader: environment.security?.roles && role,
-    // `sendsLines` adds the permissions for shipping logs.
-    statements: [...statements, ...sendsLines(environment, Stack.of(scope).region)],
+    // `sendsLogs` adds the permissions for shipping logs.
+    statements: [...statements, ...sendsLogs(environment, Stack.of(scope).region)],
     sessions,
     environment,
   });

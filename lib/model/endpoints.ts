@@ -12,7 +12,7 @@ export interface EndpointRow {
   readonly service: string;
   readonly kind: 'Interface' | 'Gateway';
   readonly roles: readonly MachineRole[];
-  readonly why: string;
+  readonly reason: string;
 }
 
 /** The roles on which operators can open SSM sessions. */
@@ -43,48 +43,48 @@ export const ENDPOINTS: readonly EndpointRow[] = [
       'generator',
       'mail-sink',
     ],
-    why: 'services read secrets at startup',
+    reason: 'services read secrets at startup',
   },
   {
     service: 'ec2',
     kind: 'Interface',
     roles: ['ring-node', 'log-router'],
-    why: 'instances attach their volumes and network interfaces',
+    reason: 'instances attach their volumes and network interfaces',
   },
   {
     service: 'ssm',
     kind: 'Interface',
     roles: SESSION_ROLES,
-    why: 'operators and State Manager',
+    reason: 'operators and State Manager',
   },
   {
     service: 'ssmmessages',
     kind: 'Interface',
     roles: SESSION_ROLES,
-    why: "operators' sessions and commands",
+    reason: "operators' sessions and commands",
   },
   {
     service: 'monitoring',
     kind: 'Interface',
     roles: ['log-router', 'tokenserver'],
-    why: 'log routers and the probe publish metrics',
+    reason: 'log routers and the probe publish metrics',
   },
-  { service: 's3', kind: 'Gateway', roles: ['log-router'], why: 'log routers write the log archive' },
+  { service: 's3', kind: 'Gateway', roles: ['log-router'], reason: 'log routers write the log archive' },
 ];
 
 const KMS_ENDPOINT: EndpointRow = {
   service: 'kms',
   kind: 'Interface',
   roles: ['keysigner'],
-  why: 'keysigners sign certificates with KMS keys',
+  reason: 'keysigners sign certificates with KMS keys',
 };
 
 /** Returns an environment's endpoints: `ENDPOINTS`, and those that its settings need. */
 export function endpointsOf(environment: Environment): readonly EndpointRow[] {
   const { recordSessions, isolateDbwriters } = environment.security ?? {};
   const rows = [...ENDPOINTS];
-  const add = (service: string, roles: readonly MachineRole[], why: string) =>
-    rows.push({ service, kind: 'Interface', roles, why });
+  const add = (service: string, roles: readonly MachineRole[], reason: string) =>
+    rows.push({ service, kind: 'Interface', roles, reason });
   if (idpKeysInKms(environment).length > 0) rows.push(KMS_ENDPOINT);
   if (recordSessions) add('logs', SESSION_ROLES, 'SSM agents record sessions, and dbwriters write the journal');
   else if (isolateDbwriters) add('logs', ['dbwriter'], 'dbwriters write the journal');

@@ -44,16 +44,16 @@ export function allowedTo(
 }
 
 /** The account's root principal, which delegates access to its IAM policies. */
-export function accountItself({ account }: Environment): Principal {
+export function accountPrincipal({ account }: Environment): Principal {
   return { AWS: `arn:aws:iam::${account}:root` };
 }
 
 /** A key policy statement that delegates all access to the account's IAM policies. */
-export function accountDecides(environment: Environment): PolicyStatement {
+export function delegateToIam(environment: Environment): PolicyStatement {
   return {
     Sid: 'PoliciesOfTheAccount',
     Effect: 'Allow',
-    Principal: accountItself(environment),
+    Principal: accountPrincipal(environment),
     Action: 'kms:*',
     // In a key policy, `*` means this key.
     Resource: '*',

@@ -36,7 +36,7 @@ interface Declaration {
   readonly name: SecretName;
   readonly kind: SecretKind;
   /** The secret's description in Secrets Manager. */
-  readonly holds: string;
+  readonly description: string;
   /** The Cassandra node whose certificates the secret holds. */
   readonly ringNode?: RingNode;
 }
@@ -51,49 +51,49 @@ const SERVICE_SECRETS: readonly Declaration[] = [
     id: 'IdpKeySet',
     name: 'idp-key-set',
     kind: 'key-set',
-    holds: 'the keys that sign certificates; keysigners read it',
+    description: 'the keys that sign certificates; keysigners read it',
   },
   {
     id: 'TokenKeySet',
     name: 'token-key-set',
     kind: 'key-set',
-    holds: 'the keys that sign access tokens; keysigners read it',
+    description: 'the keys that sign access tokens; keysigners read it',
   },
   {
     id: 'SealingKeyring',
     name: 'sealing-keyring',
     kind: 'sealing-keyring',
-    holds: 'the keys that seal what the store holds; dbwriters read it',
+    description: 'the keys that seal what the store holds; dbwriters read it',
   },
   {
     id: 'WebheadDbwriter',
     name: 'webhead-dbwriter',
     kind: 'pair',
-    holds: 'what webheads sign their calls to dbwriters with',
+    description: 'what webheads sign their calls to dbwriters with',
   },
   {
     id: 'WebheadKeysigner',
     name: 'webhead-keysigner',
     kind: 'pair',
-    holds: 'what webheads sign their calls to keysigners with',
+    description: 'what webheads sign their calls to keysigners with',
   },
   {
     id: 'TokenserverDbwriter',
     name: 'tokenserver-dbwriter',
     kind: 'pair',
-    holds: 'what token servers sign their calls to dbwriters with',
+    description: 'what token servers sign their calls to dbwriters with',
   },
   {
     id: 'OperatorDbwriter',
     name: 'operator-dbwriter',
     kind: 'pair',
-    holds: 'what operators sign their calls to dbwriters with',
+    description: 'what operators sign their calls to dbwriters with',
   },
   {
     id: 'TokenSigning',
     name: 'token-signing',
     kind: 'token-signing',
-    holds: 'what token servers share with storage nodes',
+    description: 'what token servers share with storage nodes',
   },
 ];
 
@@ -103,20 +103,20 @@ const LOG_ROUTER_SECRETS: readonly Declaration[] = [
     id: 'LogAuthority',
     name: 'log-authority',
     kind: 'log-authority',
-    holds: 'the authority that log routers and machines that send lines trust; no machine reads it',
+    description: 'the authority that log routers and machines that send lines trust; no machine reads it',
   },
   {
     id: 'LogRouter',
     name: 'log-router',
     kind: 'log-certificate',
-    holds: 'certificate and key of log routers; they read it',
+    description: 'certificate and key of log routers; they read it',
   },
 ];
 const LOG_AGENT_SECRET: Declaration = {
   id: 'LogAgent',
   name: 'log-agent',
   kind: 'log-certificate',
-  holds: 'certificate and key with which machines send log lines; every machine reads it',
+  description: 'certificate and key with which machines send log lines; every machine reads it',
 };
 
 /** Secrets of load generators, in environments that have any. */
@@ -125,13 +125,13 @@ const GENERATOR_SECRETS: readonly Declaration[] = [
     id: 'LoadtestKeyPrivate',
     name: 'loadtest-key/private',
     kind: 'loadtest-key',
-    holds: 'the key that vouches for users of load generators; they read it',
+    description: 'the key that vouches for users of load generators; they read it',
   },
   {
     id: 'LoadtestKeyPublic',
     name: 'loadtest-key/public',
     kind: 'loadtest-public-key',
-    holds: 'the public half of the key of load generators; token servers read it',
+    description: 'the public half of the key of load generators; token servers read it',
   },
 ];
 
@@ -140,13 +140,13 @@ const CASSANDRA_CA_SECRETS: readonly Declaration[] = [
     id: 'RingAuthorityOfNodes',
     name: 'ring-authority/nodes',
     kind: 'ring-authority',
-    holds: 'the authority that ring nodes trust among themselves; no machine reads it',
+    description: 'the authority that ring nodes trust among themselves; no machine reads it',
   },
   {
     id: 'RingAuthorityOfClients',
     name: 'ring-authority/clients',
     kind: 'ring-authority',
-    holds: 'the authority that clients of the ring trust; no machine reads it',
+    description: 'the authority that clients of the ring trust; no machine reads it',
   },
 ];
 
@@ -155,19 +155,19 @@ const SYNC_SECRETS: readonly Declaration[] = [
     id: 'DbwriterSyncstorage',
     name: 'dbwriter-syncstorage',
     kind: 'pair',
-    holds: 'the secret with which dbwriters sign their calls to storage instances',
+    description: 'the secret with which dbwriters sign their calls to storage instances',
   },
   {
     id: 'SyncMysqlRoleOperator',
     name: 'sync-mysql-role/operator',
     kind: 'sync-mysql-role',
-    holds: 'the master login of the Sync database; no instance reads it',
+    description: 'the master login of the Sync database; no instance reads it',
   },
   {
     id: 'SyncMysqlRoleSyncstorage',
     name: 'sync-mysql-role/syncstorage',
     kind: 'sync-mysql-role',
-    holds: 'the login with which storage instances connect to the Sync database',
+    description: 'the login with which storage instances connect to the Sync database',
   },
 ];
 
@@ -228,7 +228,7 @@ function syncSecrets(environment: Environment): readonly Declaration[] {
       id: `SyncNode${pascal(name)}`,
       name: `sync-node/${name}`,
       kind: 'sync-node',
-      holds: `the token secrets of the storage node in ${name}; its instances read it`,
+      description: `the token secrets of the storage node in ${name}; its instances read it`,
     }),
   );
   return [...SYNC_SECRETS, ...nodeSecrets];
@@ -240,7 +240,7 @@ function probeSecrets(environment: Environment): readonly Declaration[] {
     id: `Probe${pascal(name)}`,
     name: `probe/${name}`,
     kind: 'probe',
-    holds: `the account of the probe in ${name}; token servers read it`,
+    description: `the account of the probe in ${name}; token servers read it`,
   }));
 }
 
@@ -249,7 +249,7 @@ function mysqlRoleSecrets(): readonly Declaration[] {
     id: `MysqlRole${id}`,
     name: `mysql-role/${role}`,
     kind: 'mysql-role',
-    holds: `the MySQL login of the role ${role}`,
+    description: `the MySQL login of the role ${role}`,
   }));
 }
 
@@ -258,7 +258,7 @@ function cassandraRoleSecrets(): readonly Declaration[] {
     id: `RingRole${id}`,
     name: `ring-role/${role}`,
     kind: 'ring-role',
-    holds: `the ring's login of the role ${role}`,
+    description: `the ring's login of the role ${role}`,
   }));
 }
 
@@ -269,7 +269,7 @@ function cassandraNodeSecrets({ regions }: Environment): readonly Declaration[] 
       id: `RingNode${ringNode.name.replace('ring-', '')}`,
       name: `ring-node/${ringNode.name}` as const,
       kind: 'ring-node',
-      holds: `certificates and keys of ${ringNode.name}; that node reads it`,
+      description: `certificates and keys of ${ringNode.name}; that node reads it`,
       ringNode,
     })),
   );

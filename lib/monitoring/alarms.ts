@@ -21,9 +21,9 @@ export interface Metric {
 
 export interface AlarmProps {
   /** The title of the runbook entry. The alarm's name, link and urgency are derived from it. */
-  readonly article: string;
+  readonly title: string;
   /** A name suffix that distinguishes alarms with the same title, such as a zone, a node or a service. */
-  readonly which?: string;
+  readonly nameSuffix?: string;
   readonly metric: Metric | MetricMath;
   readonly when: 'above' | 'below';
   readonly threshold: number;
@@ -42,8 +42,8 @@ export interface AlarmProps {
    * @default false, which uses a sliding window
    */
   readonly wallClock?: boolean;
-  /** CloudWatch's `TreatMissingData`. @default notBreaching */
-  readonly missing?: 'breaching' | 'notBreaching' | 'ignore';
+  /** @default notBreaching */
+  readonly treatMissingData?: 'breaching' | 'notBreaching' | 'ignore';
   /**
    * Whether a new alarm waits for 15 minutes, because the deploy that creates it also starts its metric.
    * @default false
@@ -62,7 +62,7 @@ interface MetricMath {
 export interface AlarmsProps {
   readonly topicArn: string;
   /** Prefix of each alarm's name, for example `prod us-east-1`. */
-  readonly place: string;
+  readonly namePrefix: string;
   /** A topic in the same region that also gets the urgent alarms. @default - none */
   readonly pagerTopicArn?: string | undefined;
   /** @default - the runbook's path in the repository */
@@ -73,7 +73,7 @@ export interface AlarmsProps {
 export function alarmsPropsOf(environment: Environment, region: Pick<Region, 'name'>, topicArn: string): AlarmsProps {
   const { name, pagerTopics = [], runbookUrl } = environment;
   const pagerTopicArn = pagerTopics.find((arn) => regionOfArn(arn) === region.name);
-  return { topicArn, place: `${name} ${region.name}`, pagerTopicArn, runbookUrl };
+  return { topicArn, namePrefix: `${name} ${region.name}`, pagerTopicArn, runbookUrl };
 }
 
 /**
@@ -93,12 +93,15 @@ export class Alarms extends Construct {
    * @param id must never change, because the alarm's logical ID is derived from it.
    * @throws RangeError if the name contains a deploy-time token. Operators need predictable names to search for.
    */
-  add(
-    id: string,
-    { article: title, which: nameSuffix, metric, when, threshold, periods, ...options }: AlarmProps,
-  ): void {
-    const { periodSeconds = MINUTE_SECONDS, missing = 'notBreaching', wallClock = false, outOf, warmsUp } = options;
-    const { topicArn, place: namePrefix, pagerTopicArn, runbookUrl } = this.props;
+  add(id: string, { title, nameSuffix, metric, when, threshold, periods, ...options }: AlarmProps): void {
+    const {
+      periodSeconds = MINUTE_SECONDS,
+      treatMissingData = 'notBreaching',
+      wallClock = false,
+      outOf,
+      warmsUp,
+    } = options;
+    const { topicArn, namePrefix, pagerTopicArn, runbookUrl } = this.props;
     const urgency = isUrgent(title) ? 'Urgent' : 'Can wait until morning';
     const actions = pagerTopicArn !== undefined && isUrgent(title) ? [topicArn, pagerTopicArn] : [topicArn];
     const alarmName = [namePrefix, title, nameSuffix].filter((part) => part !== undefined).join(' / ');
@@ -115,7 +118,7 @@ export class Alarms extends Construct {
       // Not verified on AWS: that CloudFormation accepts `EvaluationWindow`.
       ...(wallClock ? { evaluationWindow: { wallClockWindow: { timezone: 'UTC' } } } : {}),
       ...(warmsUp ? { warmUpConfiguration: WARM_UP } : {}),
-      treatMissingData: missing,
+      treatMissingData,
       alarmActions: actions,
       okActions: clearsWithoutFix(title) ? [topicArn] : actions,
       ...('expression' in metric ? metricMathProps(metric, periodSeconds) : singleMetricProps(metric, periodSeconds)),

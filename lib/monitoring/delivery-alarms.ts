@@ -20,7 +20,7 @@ export function addDeliveryAlarms(alarms: Alarms, environment: Environment, regi
   const namespace = metricsNamespace(environment);
   const metric = (name: string, statistic: string): Metric => ({ namespace, name, statistic });
   alarms.add('MailBlocked', {
-    article: 'Email cannot be sent',
+    title: 'Email cannot be sent',
     metric: {
       expression: 'IF(FILL(sent, 0) > 0, 0, FILL(blocked, 0))',
       label: 'failed attempts while no email was sent',
@@ -37,14 +37,14 @@ export function addDeliveryAlarms(alarms: Alarms, environment: Environment, regi
   // These metrics arrive up to three minutes late.
   const lagging = { when: 'above', threshold: EVENT_LAG_SECONDS_MAX, periods: 5, outOf: 8 } as const;
   alarms.add('EventsUnpublished', {
-    article: 'Account events are not delivered',
-    which: 'token servers',
+    title: 'Account events are not delivered',
+    nameSuffix: 'token servers',
     metric: metric('EventLagSeconds', 'Maximum'),
     ...lagging,
   });
   alarms.add('EventsUnjournaled', {
-    article: 'Account events are not delivered',
-    which: 'journal',
+    title: 'Account events are not delivered',
+    nameSuffix: 'journal',
     metric: metric('JournalLagSeconds', 'Maximum'),
     ...lagging,
   });
@@ -52,24 +52,24 @@ export function addDeliveryAlarms(alarms: Alarms, environment: Environment, regi
   const hasStorageNode = syncNodesOf(environment).some((node) => node.region.name === region.name);
   for (const role of ['webhead', 'keysigner', 'dbwriter', 'tokenserver', ...(hasStorageNode ? ['syncstorage'] : [])]) {
     alarms.add(`${pascal(role)}LogsStopped`, {
-      article: 'Logs have stopped arriving',
-      which: role,
+      title: 'Logs have stopped arriving',
+      nameSuffix: role,
       metric: { ...metric('LogHeartbeats', 'Sum'), dimensions: { Role: role } },
       when: 'below',
       threshold: 1,
       periods: SILENT_MINUTES,
-      missing: 'breaching',
+      treatMissingData: 'breaching',
       warmsUp: true,
     });
   }
   alarms.add('LogCertificateOld', {
-    article: 'Log certificate expires soon',
+    title: 'Log certificate expires soon',
     metric: metric('LogCertificateDays', 'Minimum'),
     when: 'below',
     threshold: CERTIFICATE_DAYS_MIN,
     periods: 1,
     periodSeconds: HOUR_SECONDS,
     // The metric stops when a certificate expires, and the alarm must keep firing then.
-    missing: 'ignore',
+    treatMissingData: 'ignore',
   });
 }

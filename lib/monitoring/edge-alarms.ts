@@ -1,7 +1,4 @@
-/**
- * Alarms for SES, the bounce and account event queues, WAF and NAT gateways. Each alarm's `article` is its title, which
- * is also the title of its runbook entry.
- */
+/** Alarms for SES, the bounce and account event queues, WAF and NAT gateways. */
 
 import { HOUR_SECONDS } from '../../app/platform/durations.ts';
 import type { Alarms, Metric } from './alarms.ts';
@@ -25,7 +22,7 @@ export function addMailAlarms(
 ): void {
   const reputation = (name: string) => ({ namespace: 'AWS/SES', name, statistic: 'Average' });
   alarms.add('MailBounces', {
-    article: 'SES bounce rate is high',
+    title: 'SES bounce rate is high',
     metric: reputation('Reputation.BounceRate'),
     when: 'above',
     threshold: BOUNCE_RATE_MAX,
@@ -33,7 +30,7 @@ export function addMailAlarms(
     periodSeconds: HOUR_SECONDS,
   });
   alarms.add('MailComplaints', {
-    article: 'SES complaint rate is high',
+    title: 'SES complaint rate is high',
     metric: reputation('Reputation.ComplaintRate'),
     when: 'above',
     threshold: COMPLAINT_RATE_MAX,
@@ -42,7 +39,7 @@ export function addMailAlarms(
   });
   addQueueAlarms(alarms, {
     ids: { waiting: 'BouncesWait', dead: 'BouncesDead' },
-    articles: { waiting: 'Bounce queue is backed up', dead: 'Bounce dead-letter queue is not empty' },
+    titles: { waiting: 'Bounce queue is backed up', dead: 'Bounce dead-letter queue is not empty' },
     names: { waiting: bounceQueueName, dead: deadLetterQueueName },
     ageSecondsMax: HOUR_SECONDS,
   });
@@ -55,13 +52,13 @@ export function addEventAlarms(
 ): void {
   addQueueAlarms(alarms, {
     ids: { waiting: 'EventsWait', dead: 'EventsDead' },
-    articles: { waiting: 'Account event queue is backed up', dead: 'Account event dead-letter queue is not empty' },
+    titles: { waiting: 'Account event queue is backed up', dead: 'Account event dead-letter queue is not empty' },
     names: { waiting: queueName, dead: deadLetterQueueName },
     ageSecondsMax: FIVE_MINUTES_SECONDS,
   });
   // ApproximateAgeOfOldestMessage ignores messages that were received three times, so retries need a separate alarm.
   alarms.add('EventsComeBack', {
-    article: 'Account events are failing repeatedly',
+    title: 'Account events are failing repeatedly',
     metric: {
       expression: 'received - FILL(done, 0)',
       label: 'events received but not deleted',
@@ -81,15 +78,15 @@ export function addEventAlarms(
 /** In each field, `waiting` is for the main queue's backlog and `dead` is for the dead-letter queue. */
 interface QueueAlarms {
   readonly ids: { readonly waiting: string; readonly dead: string };
-  readonly articles: { readonly waiting: string; readonly dead: string };
+  readonly titles: { readonly waiting: string; readonly dead: string };
   readonly names: { readonly waiting: string; readonly dead: string };
   readonly ageSecondsMax: number;
 }
 
 /** Alarms for a queue's backlog and its dead-letter queue. */
-function addQueueAlarms(alarms: Alarms, { ids, articles, names, ageSecondsMax }: QueueAlarms): void {
+function addQueueAlarms(alarms: Alarms, { ids, titles, names, ageSecondsMax }: QueueAlarms): void {
   alarms.add(ids.waiting, {
-    article: articles.waiting,
+    title: titles.waiting,
     metric: queueMetric(names.waiting, { name: 'ApproximateAgeOfOldestMessage', statistic: 'Maximum' }),
     when: 'above',
     threshold: ageSecondsMax,
@@ -97,7 +94,7 @@ function addQueueAlarms(alarms: Alarms, { ids, articles, names, ageSecondsMax }:
     periodSeconds: FIVE_MINUTES_SECONDS,
   });
   alarms.add(ids.dead, {
-    article: articles.dead,
+    title: titles.dead,
     metric: queueMetric(names.dead, { name: 'ApproximateNumberOfMessagesVisible', statistic: 'Maximum' }),
     when: 'above',
     threshold: 0,
@@ -113,11 +110,11 @@ function queueMetric(queueName: string, metric: Pick<Metric, 'name' | 'statistic
 /** An alarm for many blocked requests: a flood, or clients that the firewall blocks by mistake. */
 export function addFirewallAlarm(
   alarms: Alarms,
-  { aclName, region, which }: { aclName: string; region: string; which?: string },
+  { aclName, region, nameSuffix }: { aclName: string; region: string; nameSuffix?: string },
 ): void {
-  alarms.add(`${which ?? ''}FirewallBlocks`, {
-    article: 'WAF is blocking many requests',
-    ...(which === undefined ? {} : { which }),
+  alarms.add(`${nameSuffix ?? ''}FirewallBlocks`, {
+    title: 'WAF is blocking many requests',
+    ...(nameSuffix === undefined ? {} : { nameSuffix }),
     metric: {
       namespace: 'AWS/WAFV2',
       name: 'BlockedRequests',
@@ -139,8 +136,8 @@ export function addNatAlarms(
 ): void {
   for (const { slot, gatewayId, zoneId } of natGateways) {
     alarms.add(`NatFullInSlot${slot}`, {
-      article: 'NAT gateway ports are exhausted',
-      which: zoneId,
+      title: 'NAT gateway ports are exhausted',
+      nameSuffix: zoneId,
       metric: {
         namespace: 'AWS/NATGateway',
         name: 'ErrorPortAllocation',

@@ -10,7 +10,7 @@ import type { AlarmProps, Alarms, Metric } from './alarms.ts';
 
 /** Writes get 503 once a reader is this far behind. */
 const LAG_MS_MAX = 1000;
-const LAG_ALARM = { article: 'MySQL replica lag is high', when: 'above', threshold: LAG_MS_MAX, periods: 3 } as const;
+const LAG_ALARM = { title: 'MySQL replica lag is high', when: 'above', threshold: LAG_MS_MAX, periods: 3 } as const;
 /** Above this, one instance could not carry the load of both. */
 const CPU_PERCENT_MAX = 50;
 const LOCAL_BYTES_FREE_MIN = 5 * 2 ** 30;
@@ -21,7 +21,7 @@ export function addMysqlAlarms(alarms: Alarms, aurora: Aurora, environment: Envi
   const metric = metricsOf({ DBClusterIdentifier: aurora.clusterName });
   // Webheads and token servers report this, so it also covers the dbwriters and the link between the regions.
   alarms.add('MysqlWriter', {
-    article: 'MySQL writer is unreachable',
+    title: 'MySQL writer is unreachable',
     metric: { namespace: metricsNamespace(environment), name: 'ProcessesWithoutWriter', statistic: 'Sum' },
     when: 'above',
     threshold: 0,
@@ -29,55 +29,59 @@ export function addMysqlAlarms(alarms: Alarms, aurora: Aurora, environment: Envi
   });
   // Only the region without the writer publishes this metric.
   if (servingRegions(environment).length > 1)
-    alarms.add('MysqlGlobalLag', { ...LAG_ALARM, which: 'between regions', metric: metric('AuroraGlobalDBRPOLag') });
+    alarms.add('MysqlGlobalLag', {
+      ...LAG_ALARM,
+      nameSuffix: 'between regions',
+      metric: metric('AuroraGlobalDBRPOLag'),
+    });
   alarms.add('MysqlVolume', {
-    article: 'MySQL storage usage is high',
-    which: 'cluster volume',
+    title: 'MySQL storage usage is high',
+    nameSuffix: 'cluster volume',
     metric: metric('VolumeBytesUsed'),
     when: 'above',
     threshold: VOLUME_BYTES_MAX,
     periods: 1,
     periodSeconds: HOUR_SECONDS,
-    missing: 'ignore',
+    treatMissingData: 'ignore',
   });
   for (const [index, name] of aurora.instanceNames.entries()) {
     for (const [id, alarm] of Object.entries(instanceAlarms(name))) alarms.add(`Mysql${index + 1}${id}`, alarm);
   }
 }
 
-/** The alarms of the DB instance named `which`, keyed by the suffix of their construct IDs. */
-export function instanceAlarms(which: string) {
-  const metric = metricsOf({ DBInstanceIdentifier: which });
+/** The alarms of the DB instance named `nameSuffix`, keyed by the suffix of their construct IDs. */
+export function instanceAlarms(nameSuffix: string) {
+  const metric = metricsOf({ DBInstanceIdentifier: nameSuffix });
   return {
-    Lag: { ...LAG_ALARM, which, metric: metric('AuroraReplicaLag') },
+    Lag: { ...LAG_ALARM, nameSuffix, metric: metric('AuroraReplicaLag') },
     Down: {
-      article: 'MySQL instance is down',
-      which,
+      title: 'MySQL instance is down',
+      nameSuffix,
       metric: metric('EngineUptime'),
       when: 'below',
       threshold: 1,
       periods: 5,
-      missing: 'breaching',
+      treatMissingData: 'breaching',
     },
     Cpu: {
-      article: 'MySQL CPU is high',
-      which,
+      title: 'MySQL CPU is high',
+      nameSuffix,
       metric: metric('CPUUtilization'),
       when: 'above',
       threshold: CPU_PERCENT_MAX,
       periods: 15,
     },
     Connections: {
-      article: 'MySQL connection count is high',
-      which,
+      title: 'MySQL connection count is high',
+      nameSuffix,
       metric: metric('DatabaseConnections'),
       when: 'above',
       threshold: 0.8 * MYSQL_CONNECTIONS_MAX,
       periods: 3,
     },
     LocalStorage: {
-      article: 'MySQL storage usage is high',
-      which,
+      title: 'MySQL storage usage is high',
+      nameSuffix,
       metric: metric('FreeLocalStorage'),
       when: 'below',
       threshold: LOCAL_BYTES_FREE_MIN,

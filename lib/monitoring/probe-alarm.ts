@@ -10,7 +10,7 @@ const INTERVALS = 4;
 
 export function addProbeAlarm(alarms: Alarms, environment: Environment): void {
   alarms.add('Probe', {
-    article: 'Probe is failing',
+    title: 'Probe is failing',
     metric: {
       // Without `FILL`, CloudWatch would look for data further back, and an old success would delay the alarm.
       expression: 'FILL(failed, 1)',
@@ -20,7 +20,7 @@ export function addProbeAlarm(alarms: Alarms, environment: Environment): void {
     when: 'above',
     threshold: 0,
     periods: INTERVALS * PROBE_INTERVAL_MINUTES,
-    missing: 'breaching',
+    treatMissingData: 'breaching',
     warmsUp: true,
   });
 }

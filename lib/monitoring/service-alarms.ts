@@ -1,7 +1,4 @@
-/**
- * Alarms for a region's stateless services, each of which is a cluster of instances behind a load balancer. In each
- * alarm, `article` is the title, which also names the runbook entry, and `which` is a name suffix.
- */
+/** Alarms for a region's stateless services, each of which is a cluster of instances behind a load balancer. */
 
 import { DAY_SECONDS } from '../../app/platform/durations.ts';
 import type { ClusterSize, Zone } from '../../regions/schema.ts';
@@ -45,23 +42,26 @@ export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: Clus
   addCapacityAlarms(alarms, cluster, options.size);
   const { role } = cluster.plan;
   addCertificateAlarm(alarms, `${idPrefix(cluster)}CertificateOld`, {
-    which: role,
+    nameSuffix: role,
     certificateArn: cluster.balancer.certificateArn,
   });
   const { ecdsaCertificateArn: certificateArn } = cluster.balancer;
   if (certificateArn !== undefined)
-    addCertificateAlarm(alarms, `${idPrefix(cluster)}EcdsaCertificateOld`, { which: `${role} ECDSA`, certificateArn });
+    addCertificateAlarm(alarms, `${idPrefix(cluster)}EcdsaCertificateOld`, {
+      nameSuffix: `${role} ECDSA`,
+      certificateArn,
+    });
 }
 
 /** Adds an alarm for a certificate that ACM has not renewed in time. */
 export function addCertificateAlarm(
   alarms: Alarms,
   id: string,
-  { which, certificateArn }: { readonly which: string; readonly certificateArn: string },
+  { nameSuffix, certificateArn }: { readonly nameSuffix: string; readonly certificateArn: string },
 ): void {
   alarms.add(id, {
-    article: 'ACM certificate expires soon',
-    which,
+    title: 'ACM certificate expires soon',
+    nameSuffix,
     metric: {
       namespace: 'AWS/CertificateManager',
       name: 'DaysToExpiry',
@@ -73,7 +73,7 @@ export function addCertificateAlarm(
     periods: 1,
     periodSeconds: DAY_SECONDS,
     // ACM stops publishing the metric when the certificate expires, and the alarm must keep firing then.
-    missing: 'ignore',
+    treatMissingData: 'ignore',
   });
 }
 
@@ -96,7 +96,7 @@ function addResponseAlarms(alarms: Alarms, cluster: Cluster, { throttlesWith503 
   const withBalancerErrors = (first: string) =>
     [first, ...Object.keys(balancerErrors)].map((id) => `FILL(${id}, 0)`).join(' + ');
   alarms.add(`${idPrefix(cluster)}Fail`, {
-    article: `${name} 5xx rate is high`,
+    title: `${name} 5xx rate is high`,
     metric: {
       expression: `100 * (${withBalancerErrors('target')}) / (${withBalancerErrors('requests')})`,
       label: '5xx responses (%)',
@@ -112,15 +112,15 @@ function addResponseAlarms(alarms: Alarms, cluster: Cluster, { throttlesWith503 
     outOf: 5,
   });
   alarms.add(`${idPrefix(cluster)}Slow`, {
-    article: `${name} latency is high`,
+    title: `${name} latency is high`,
     metric: metric('TargetResponseTime', 'p99'),
     when: 'above',
     threshold: P99_SECONDS_MAX[role] ?? 1,
     periods: 5,
   });
   alarms.add(`${idPrefix(cluster)}TurnedAway`, {
-    article: 'Load balancer is rejecting connections',
-    which: role,
+    title: 'Load balancer is rejecting connections',
+    nameSuffix: role,
     metric: metric('RejectedConnectionCount', 'Sum'),
     when: 'above',
     threshold: 0,
@@ -137,8 +137,8 @@ function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: Cluste
   const name = displayName(cluster);
   for (const { id: zoneId, name: zoneName, slot } of zones) {
     alarms.add(`${idPrefix(cluster)}GoneInSlot${slot}`, {
-      article: `No healthy ${name.toLowerCase()} in a zone`,
-      which: zoneId,
+      title: `No healthy ${name.toLowerCase()} in a zone`,
+      nameSuffix: zoneId,
       metric: balancerMetric(cluster, 'HealthyHostCount', 'Minimum', {
         TargetGroup: cluster.balancer.targetGroupFullName,
         AvailabilityZone: zoneName,
@@ -146,7 +146,7 @@ function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: Cluste
       when: 'below',
       threshold: 1,
       periods: 5,
-      missing: 'breaching',
+      treatMissingData: 'breaching',
     });
   }
 }
@@ -161,8 +161,8 @@ function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Cl
     dimensions,
   });
   alarms.add(`${idPrefix(cluster)}TooFew`, {
-    article: 'Auto Scaling group is below minimum size',
-    which: role,
+    title: 'Auto Scaling group is below minimum size',
+    nameSuffix: role,
     metric: {
       expression: 'least - running',
       label: 'missing instances',
@@ -171,13 +171,13 @@ function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Cl
     when: 'above',
     threshold: 0,
     periods: 10,
-    missing: 'breaching',
+    treatMissingData: 'breaching',
   });
   // A group of a fixed size is always at its maximum, so its CPU is monitored instead.
   if (cluster.scalesWithLoad) {
     alarms.add(`${idPrefix(cluster)}AtLargest`, {
-      article: 'Auto Scaling group is at maximum size',
-      which: role,
+      title: 'Auto Scaling group is at maximum size',
+      nameSuffix: role,
       metric: groupMetric('GroupInServiceInstances'),
       when: 'above',
       threshold: machinesMax - 1,
@@ -186,8 +186,8 @@ function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Cl
     return;
   }
   alarms.add(`${idPrefix(cluster)}Busy`, {
-    article: 'Service CPU is high',
-    which: role,
+    title: 'Service CPU is high',
+    nameSuffix: role,
     metric: { namespace: 'AWS/EC2', name: 'CPUUtilization', statistic: 'Average', dimensions },
     when: 'above',
     threshold: CPU_PERCENT_MAX * cluster.usableCpuShare,

@@ -14,15 +14,15 @@ const QUARTER_HOUR_SECONDS = 900;
 
 /** Replica lag has no alarm, because nothing reads from the replica. The budget covers the growth of the volume. */
 export function addSyncDatabaseAlarms(alarms: Alarms, aurora: Aurora, isServerless: boolean): void {
-  const article = 'Sync database is overloaded';
+  const title = 'Sync database is overloaded';
   for (const [index, name] of aurora.instanceNames.entries()) {
     const id = `Syncdb${index + 1}`;
     const { Down, Cpu, Connections, LocalStorage } = instanceAlarms(name);
-    alarms.add(`${id}Down`, { ...Down, article: 'Sync database instance is down' });
-    alarms.add(`${id}Cpu`, { ...Cpu, article, which: `${name} CPU`, threshold: CPU_PERCENT_MAX });
-    alarms.add(`${id}Connections`, { ...Connections, article, which: `${name} connections` });
+    alarms.add(`${id}Down`, { ...Down, title: 'Sync database instance is down' });
+    alarms.add(`${id}Cpu`, { ...Cpu, title, nameSuffix: `${name} CPU`, threshold: CPU_PERCENT_MAX });
+    alarms.add(`${id}Connections`, { ...Connections, title, nameSuffix: `${name} connections` });
     // Serverless v2 has no such metric.
-    if (!isServerless) alarms.add(`${id}LocalStorage`, { ...LocalStorage, article, which: `${name} local storage` });
+    if (!isServerless) alarms.add(`${id}LocalStorage`, { ...LocalStorage, title, nameSuffix: `${name} local storage` });
   }
 }
 
@@ -35,7 +35,7 @@ export function addSyncFailoverAlarms(alarms: Alarms, balancer: Balancer, certif
   const { fullName, heartbeatTargetGroupFullName } = balancer;
   if (heartbeatTargetGroupFullName === undefined) throw new RangeError('a storage node needs a public load balancer');
   alarms.add('SyncNodeUnhealthy', {
-    article: 'Sync node health check is failing',
+    title: 'Sync node health check is failing',
     metric: {
       namespace: 'AWS/ApplicationELB',
       // Not verified on AWS: that Route 53's checks count in this metric. If not, the alarm never clears.
@@ -46,9 +46,9 @@ export function addSyncFailoverAlarms(alarms: Alarms, balancer: Balancer, certif
     when: 'below',
     threshold: 1,
     periods: 3,
-    missing: 'breaching',
+    treatMissingData: 'breaching',
   });
-  addCertificateAlarm(alarms, 'SyncOtherNodeCertificateOld', { which: 'syncstorage failover', certificateArn });
+  addCertificateAlarm(alarms, 'SyncOtherNodeCertificateOld', { nameSuffix: 'syncstorage failover', certificateArn });
 }
 
 /**
@@ -58,8 +58,8 @@ export function addSyncFailoverAlarms(alarms: Alarms, balancer: Balancer, certif
  */
 export function addOtherSyncNodeAlarm(alarms: Alarms, environment: Environment, otherRegion: Region): void {
   alarms.add('SyncOtherNodeFailedOver', {
-    article: 'Sync node health check is failing',
-    which: otherRegion.name,
+    title: 'Sync node health check is failing',
+    nameSuffix: otherRegion.name,
     metric: { namespace: metricsNamespace(environment), name: 'SyncFailoverRefusals', statistic: 'Sum' },
     when: 'above',
     // Anyone's requests count, so a stray one must not fire the alarm. Each dbwriter polls 12 times a minute.
@@ -73,7 +73,7 @@ export function addOtherSyncNodeAlarm(alarms: Alarms, environment: Environment, 
 /** Each serving region needs this alarm, because the dbwriters of both call every storage node. */
 export function addSyncCleanupAlarm(alarms: Alarms, environment: Environment): void {
   alarms.add('SyncCleanup', {
-    article: 'Sync cleanup is failing',
+    title: 'Sync cleanup is failing',
     metric: { namespace: metricsNamespace(environment), name: 'SyncCleanupFailures', statistic: 'Sum' },
     when: 'above',
     threshold: 0,

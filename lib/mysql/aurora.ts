@@ -19,7 +19,7 @@ import { acknowledge } from '../acknowledge.ts';
 import { sharesKeyWithBackup } from '../backup/vault.ts';
 import { AURORA_ENGINE, RDS_CA } from '../model/aurora-engine.ts';
 import { auroraClusterName, globalDatabaseName, syncClusterName } from '../model/names.ts';
-import { accountDecides, type PolicyStatement, policy } from '../model/policy.ts';
+import { delegateToIam, type PolicyStatement, policy } from '../model/policy.ts';
 import { MYSQL_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { SecurityGroup } from '../network/security-group.ts';
@@ -158,7 +158,7 @@ export class Aurora extends Construct {
       enableKeyRotation: true,
       pendingWindowInDays: keyDeletionDays(environment),
       keyPolicy: policy([
-        accountDecides(environment),
+        delegateToIam(environment),
         ...(keepsData ? [KEEP_KEY_ENABLED] : []),
         ...sharesKeyWithBackup(copyAccount),
       ]),

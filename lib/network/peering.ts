@@ -35,7 +35,7 @@ const MYSQL_ROUTES: readonly (readonly [SubnetKind, SubnetKind])[] = [
 ];
 
 /** One side of a peering connection. */
-export interface Side {
+export interface PeeringSide {
   readonly region: Region;
   readonly network: RegionNetwork;
   /** Whether this is the primary region, which hosts the environment's shared resources. */
@@ -43,22 +43,26 @@ export interface Side {
 }
 
 /**
- * Peers the VPC of the local region (`here`) with that of a remote region (`there`). Both VPCs are in one account, so
+ * Peers the VPC of the local region (`local`) with that of a remote region (`peer`). Both VPCs are in one account, so
  * the request is accepted automatically. The remote VPC ID is read from its stack at deploy time.
  * Resources: a peering connection. No custom resource is needed.
  */
-export function connectRegions(scope: Construct, id: string, { here, there }: { here: Side; there: Side }) {
+export function connectRegions(
+  scope: Construct,
+  id: string,
+  { local, peer }: { local: PeeringSide; peer: PeeringSide },
+) {
   return new CfnVPCPeeringConnection(scope, id, {
-    vpcId: here.network.vpcId,
-    peerRegion: there.region.name,
-    peerVpcId: Stack.consumeReference(there.network.vpcId, ReferenceStrength.WEAK),
-    tags: [{ key: 'Name', value: `${here.region.name} to ${there.region.name}` }],
+    vpcId: local.network.vpcId,
+    peerRegion: peer.region.name,
+    peerVpcId: Stack.consumeReference(peer.network.vpcId, ReferenceStrength.WEAK),
+    tags: [{ key: 'Name', value: `${local.region.name} to ${peer.region.name}` }],
   }).attrId;
 }
 
 export interface PeerRoutesProps {
-  readonly here: Side;
-  readonly there: Side;
+  readonly local: PeeringSide;
+  readonly peer: PeeringSide;
   readonly connectionId: string;
 }
 
@@ -67,15 +71,15 @@ export interface PeerRoutesProps {
  * Resources: a route in each local route table for each remote subnet kind that it communicates with.
  */
 export class PeerRoutes extends Construct {
-  constructor(scope: Construct, id: string, { here, there, connectionId }: PeerRoutesProps) {
+  constructor(scope: Construct, id: string, { local, peer, connectionId }: PeerRoutesProps) {
     super(scope, id);
-    const haveMysql = here.network.hasSubnets('mysql') && there.network.hasSubnets('mysql');
-    for (const [localKind, remoteKind] of [...routedPairs(here, there), ...(haveMysql ? MYSQL_ROUTES : [])]) {
+    const haveMysql = local.network.hasSubnets('mysql') && peer.network.hasSubnets('mysql');
+    for (const [localKind, remoteKind] of [...routedPairs(local, peer), ...(haveMysql ? MYSQL_ROUTES : [])]) {
       const routeScope = new Construct(this, `${localKind}To${remoteKind}`);
-      for (const { suffix, routeTableId } of here.network.routeTablesOf(localKind)) {
+      for (const { suffix, routeTableId } of local.network.routeTablesOf(localKind)) {
         new CfnRoute(routeScope, `Route${suffix}`, {
           routeTableId,
-          destinationCidrBlock: kindCidr(there.region, remoteKind),
+          destinationCidrBlock: kindCidr(peer.region, remoteKind),
           vpcPeeringConnectionId: connectionId,
         });
       }
@@ -84,7 +88,7 @@ export class PeerRoutes extends Construct {
 }
 
 /** Returns the [local, remote] subnet kinds that need a route, for outgoing requests and for return traffic. */
-function routedPairs(local: Side, remote: Side): (readonly [SubnetKind, SubnetKind])[] {
+function routedPairs(local: PeeringSide, remote: PeeringSide): (readonly [SubnetKind, SubnetKind])[] {
   return CROSS_REGION_FLOWS.flatMap(([client, server]): (readonly [SubnetKind, SubnetKind])[] => {
     if (client === server)
       return local.network.hasSubnets(client) && remote.network.hasSubnets(client) ? [[client, server]] : [];
@@ -98,7 +102,7 @@ function routedPairs(local: Side, remote: Side): (readonly [SubnetKind, SubnetKi
  * Whether the client region lacks the service and therefore uses it in the server region, which must be the
  * primary.
  */
-function isServedBy(client: Side, server: Side, clientKind: SubnetKind, serverKind: SubnetKind): boolean {
+function isServedBy(client: PeeringSide, server: PeeringSide, clientKind: SubnetKind, serverKind: SubnetKind): boolean {
   const { network } = client;
   if (!server.primary || !server.network.hasSubnets(serverKind)) return false;
   return network.hasSubnets(clientKind) && !network.hasSubnets(serverKind);

@@ -50,16 +50,16 @@ interface Flow {
   /** The TCP port. */
   readonly port: number;
   /** The rule's description. */
-  readonly why: string;
+  readonly reason: string;
 }
 
 /**
  * Allows a TCP flow at both ends. The rules are created in `scope`, so they are deleted with the stack that needs them.
  * Resources: an egress rule on the source group and an ingress rule on the destination group.
  */
-export function allow(scope: Construct, id: string, { from, to, port, why }: Flow): void {
+export function allow(scope: Construct, id: string, { from, to, port, reason }: Flow): void {
   const flow = new Construct(scope, id);
-  const rule = { ipProtocol: 'tcp', fromPort: port, toPort: port, description: why };
+  const rule = { ipProtocol: 'tcp', fromPort: port, toPort: port, description: reason };
   if (from instanceof SecurityGroup) {
     new CfnSecurityGroupEgress(flow, 'Out', { groupId: from.groupId, ...rule, ...destination(to) });
   }

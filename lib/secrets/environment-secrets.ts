@@ -40,7 +40,7 @@ export class EnvironmentSecrets extends Construct {
   }
 
   private declareSecret(environment: Environment, declaration: SecretDeclaration): void {
-    const { id, name, kind, holds: description, ringNode, replicaRegions } = declaration;
+    const { id, name, kind, description, ringNode, replicaRegions } = declaration;
     // Not verified on AWS: that a secret without a value can have replicas. A placeholder value would overwrite the
     // deployed secrets.
     const secret = new CfnSecret(this, id, {

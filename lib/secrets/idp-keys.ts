@@ -9,7 +9,7 @@ import { Construct } from 'constructs';
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { idpKeyAlias, pascal } from '../model/names.ts';
-import { accountDecides, policy } from '../model/policy.ts';
+import { delegateToIam, policy } from '../model/policy.ts';
 import { keyDeletionDays, retainWith } from '../retention.ts';
 
 export interface IdpKeysProps {
@@ -42,7 +42,7 @@ export class IdpKeys extends Construct {
         keyUsage: 'SIGN_VERIFY',
         multiRegion: true,
         pendingWindowInDays: keyDeletionDays(environment),
-        keyPolicy: policy([accountDecides(environment)]),
+        keyPolicy: policy([delegateToIam(environment)]),
       });
       retainWith(environment, key);
       addAlias(this, { environment, name, keyId: key.attrKeyId });
@@ -76,7 +76,7 @@ export class IdpKeyReplicas extends Construct {
         description: descriptionOf(environment, name),
         primaryKeyArn: Stack.consumeReference(keys.arnOf(name), ReferenceStrength.WEAK),
         pendingWindowInDays: keyDeletionDays(environment),
-        keyPolicy: policy([accountDecides(environment)]),
+        keyPolicy: policy([delegateToIam(environment)]),
       });
       retainWith(environment, replica);
       addAlias(this, { environment, name, keyId: replica.attrKeyId });

@@ -83,16 +83,16 @@ export class MailSink extends Construct {
 
   private addRules({ environment, endpoints }: MailSinkProps): void {
     const { machines, balancerGroup } = this;
-    const why = 'forwarded traffic and health checks';
-    allow(this, 'SmtpToSink', { from: balancerGroup, to: machines, port: SMTP_PORT, why });
-    allow(this, 'InboxToSink', { from: balancerGroup, to: machines, port: INBOX_PORT, why });
-    allow(this, 'SinkToEndpoints', { from: machines, to: endpoints, port: HTTPS_PORT, why: 'SSM sessions' });
+    const reason = 'forwarded traffic and health checks';
+    allow(this, 'SmtpToSink', { from: balancerGroup, to: machines, port: SMTP_PORT, reason });
+    allow(this, 'InboxToSink', { from: balancerGroup, to: machines, port: INBOX_PORT, reason });
+    allow(this, 'SinkToEndpoints', { from: machines, to: endpoints, port: HTTPS_PORT, reason: 'SSM sessions' });
     for (const region of servingRegions(environment)) {
       allow(this, `DbwritersOf${region.name}`, {
         from: { cidr: kindCidr(region, 'dbwriter') },
         to: balancerGroup,
         port: SMTP_PORT,
-        why: `test emails from the dbwriters in ${region.name}`,
+        reason: `test emails from the dbwriters in ${region.name}`,
       });
     }
   }

@@ -39,9 +39,9 @@ export class GeneratorsStack extends RegionStack {
       from: generators.machines,
       to: sink.balancerGroup,
       port: INBOX_PORT,
-      why: 'reading test emails',
+      reason: 'reading test emails',
     });
-    const toLogs = { to: logsStack.routers.balancerGroup, port: LOG_PORT, why: 'log shipping' };
+    const toLogs = { to: logsStack.routers.balancerGroup, port: LOG_PORT, reason: 'log shipping' };
     allow(this, 'GeneratorsToLogs', { from: generators.machines, ...toLogs });
     allow(this, 'SinkToLogs', { from: sink.machines, ...toLogs });
   }

@@ -30,7 +30,7 @@ export function createReleases(
   requireBakingRegions(release.imageComponents ?? [], environments);
   const images = imagesOf(release, accountsSharingImages(environments));
   for (const location of bakeLocations(environments)) {
-    const stack = new ReleaseStack(scope, { place: location, images, zoneId: bakeZoneId(environments, location) });
+    const stack = new ReleaseStack(scope, { location, images, zoneId: bakeZoneId(environments, location) });
     applyTags(stack, bakeTags(environments, location));
     // One role without the boundary would be enough for a deployer to gain any permission in the account.
     if (environments.some(({ account, security }) => account === location.account && security?.permissionsBoundary))
@@ -70,14 +70,14 @@ function bakeZoneId(environments: readonly Environment[], { region }: BakeLocati
 }
 
 interface ReleaseStackProps {
-  readonly place: BakeLocation;
+  readonly location: BakeLocation;
   readonly images: Images;
   readonly zoneId: string | undefined;
 }
 
 /** One region's Image Builder pipelines. */
 class ReleaseStack extends BaseStack {
-  constructor(scope: Construct, { place: { account, region, kinds }, images, zoneId }: ReleaseStackProps) {
+  constructor(scope: Construct, { location: { account, region, kinds }, images, zoneId }: ReleaseStackProps) {
     super(scope, `release-${region}`, {
       description: `Builds the release AMIs in ${region}.`,
       env: { account, region },

@@ -85,13 +85,13 @@ export class SyncStack extends RegionStack {
       from: machines,
       to: logsStack.routers.balancerGroup,
       port: LOG_PORT,
-      why: 'log shipping',
+      reason: 'log shipping',
     });
     allow(this.syncstorage, 'MachinesToMysql', {
       from: machines,
       to: aurora.securityGroup,
       port: MYSQL_PORT,
-      why: 'SQL reads and writes',
+      reason: 'SQL reads and writes',
     });
     const record = addBalancerRecord(this, 'Name', {
       zoneId: environment.publicZone.id,

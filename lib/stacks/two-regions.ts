@@ -204,10 +204,10 @@ function createPeerings(
     primary: isPrimary(environment, region),
   }));
   const peerings: PeeringStack[] = [];
-  for (const [index, here] of sides.entries()) {
+  for (const [index, local] of sides.entries()) {
     const accepters = sides.slice(index + 1);
     peerings.push(
-      new PeeringStack(scope, { environment, region: here.region, here, asking: [...peerings], asked: accepters }),
+      new PeeringStack(scope, { environment, region: local.region, local, requesterStacks: [...peerings], accepters }),
     );
   }
   return peerings;

@@ -62,7 +62,9 @@ test('the source text evaluates to the environment, and Biome leaves it unchange
   const environments = [BOX, ...CLUSTERS].map((one) => buildEnvironment(answersFor(one), []));
   const sources = environments.map((environment) => environmentSource(environment, 'live', true));
   const literals = sources.map((source) => /= (\{.*\}) as const/s.exec(source)?.[1]);
-  expect(JSON.parse(runInThisContext(`JSON.stringify([${literals}])`))).toEqual(environments);
+  expect(JSON.parse(runInThisContext(`JSON.stringify([${literals}])`))).toEqual(
+    environments.map(({ kind: _, ...definition }) => definition),
+  );
   const input = sources.join('\n');
   const formatted = execFileSync('node_modules/.bin/biome', ['format', '--stdin-file-path=regions/live.ts'], { input });
   expect(String(formatted)).toBe(input);

@@ -10,18 +10,18 @@ import { onlyIn, PROD, regionOf, stackIn } from '../../support/construct-stack.t
 import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const REQUESTS = { namespace: 'AWS/ApplicationELB', name: 'RequestCount', statistic: 'Sum' };
-const QUIET: AlarmProps = { article: 'It is quiet', metric: REQUESTS, when: 'below', threshold: 1, periods: 2 };
+const QUIET: AlarmProps = { title: 'It is quiet', metric: REQUESTS, when: 'below', threshold: 1, periods: 2 };
 
 function alarmOf(props: Partial<AlarmProps>, options: Partial<AlarmsProps> = {}): Record<string, unknown> {
   const stack = stackIn(PROD, regionOf(PROD, 0));
-  const alarms = new Alarms(stack, 'Alarms', { topicArn: 'arn:topic', place: 'prod us-east-1', ...options });
+  const alarms = new Alarms(stack, 'Alarms', { topicArn: 'arn:topic', namePrefix: 'prod us-east-1', ...options });
   alarms.add('Quiet', { ...QUIET, ...props });
   return onlyIn(stack, 'AWS::CloudWatch::Alarm').Properties;
 }
 
 describe('an alarm', () => {
   test('is named after its environment, region and runbook entry, and links to that entry', () =>
-    expect(alarmOf({ which: 'use1-az1' })).toMatchObject({
+    expect(alarmOf({ nameSuffix: 'use1-az1' })).toMatchObject({
       AlarmName: 'prod us-east-1 / It is quiet / use1-az1',
       AlarmDescription: 'It is quiet. Can wait until morning. Runbook: docs/runbook.md#it-is-quiet',
     }));
@@ -33,21 +33,21 @@ describe('an alarm', () => {
     const pagerTopics = ['us-west-2', 'us-east-1'].map((region) => `arn:aws:sns:${region}:999999999999:pager`);
     const options = alarmsPropsOf({ ...PROD, pagerTopics }, regionOf(PROD, 0), 'arn:topic');
     const both = ['arn:topic', 'arn:aws:sns:us-east-1:999999999999:pager'];
-    expect(alarmOf({ article: 'Box is unhealthy' }, options)).toMatchObject({ AlarmActions: both, OKActions: both });
+    expect(alarmOf({ title: 'Box is unhealthy' }, options)).toMatchObject({ AlarmActions: both, OKActions: both });
     expect(alarmOf({}, options)).toMatchObject({ AlarmActions: ['arn:topic'], OKActions: ['arn:topic'] });
   });
 
   test.each(['Keyring or signing key was read', 'Backup job failed', 'Email cannot be sent'])(
     'sends the pager no recovery of "%s", which clears without a fix',
-    (article) =>
-      expect(alarmOf({ article }, { pagerTopicArn: 'arn:pager' })).toMatchObject({
+    (title) =>
+      expect(alarmOf({ title }, { pagerTopicArn: 'arn:pager' })).toMatchObject({
         AlarmActions: ['arn:topic', 'arn:pager'],
         OKActions: ['arn:topic'],
       }),
   );
 
   test('links to runbookUrl if that is set', () =>
-    expect(alarmOf({ article: 'Box is unhealthy' }, { runbookUrl: 'https://example.org/runbook' })).toMatchObject({
+    expect(alarmOf({ title: 'Box is unhealthy' }, { runbookUrl: 'https://example.org/runbook' })).toMatchObject({
       AlarmDescription: 'Box is unhealthy. Urgent. Runbook: https://example.org/runbook#box-is-unhealthy',
     }));
 
@@ -78,7 +78,7 @@ describe('an alarm', () => {
     }));
 
   test('is rejected if its name contains a token', () =>
-    expect(() => alarmOf({ which: Fn.ref('Volume') })).toThrow(
+    expect(() => alarmOf({ nameSuffix: Fn.ref('Volume') })).toThrow(
       /^the name of alarm Quiet must be a literal, got "prod /,
     ));
 });
@@ -183,7 +183,7 @@ describe('prod', () => {
 
 test('the missing-backup alarm expects one completed job per volume in each UTC day', () => {
   const stack = stackIn(PROD, regionOf(PROD, 0));
-  const alarms = new Alarms(stack, 'Alarms', { topicArn: 'arn:topic', place: 'test' });
+  const alarms = new Alarms(stack, 'Alarms', { topicArn: 'arn:topic', namePrefix: 'test' });
   addBackupAlarms(alarms, { vaultName: 'test-ring', volumes: 6 });
   Template.fromStack(stack).hasResourceProperties('AWS::CloudWatch::Alarm', {
     MetricName: 'NumberOfBackupJobsCompleted',

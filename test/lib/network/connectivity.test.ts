@@ -76,11 +76,11 @@ describe('endpoints', () => {
 });
 
 describe('routes between regions', () => {
-  function routesOf(environment: Environment, [here, there]: readonly [number, number]): readonly string[] {
+  function routesOf(environment: Environment, [local, peer]: readonly [number, number]): readonly string[] {
     const scope = emptyApp();
-    const from = regionIn(environment, here, scope);
-    const to = regionIn(environment, there, scope);
-    new PeerRoutes(from.stack, 'Routes', { here: from, there: to, connectionId: 'pcx-1' });
+    const from = regionIn(environment, local, scope);
+    const to = regionIn(environment, peer, scope);
+    new PeerRoutes(from.stack, 'Routes', { local: from, peer: to, connectionId: 'pcx-1' });
     const routes = resourcesIn(from.stack, 'AWS::EC2::Route').filter(
       ({ Properties }) => Properties.VpcPeeringConnectionId === 'pcx-1',
     );
@@ -142,10 +142,10 @@ describe('routes between regions', () => {
 
   test('use a peering connection that reads the peer VPC id without an export or a custom resource', () => {
     const scope = emptyApp();
-    const here = regionIn(PROD, 0, scope);
-    const there = regionIn(PROD, 1, scope);
-    connectRegions(here.stack, 'ToWest', { here, there });
-    const { Properties } = onlyIn(here.stack, 'AWS::EC2::VPCPeeringConnection');
+    const local = regionIn(PROD, 0, scope);
+    const peer = regionIn(PROD, 1, scope);
+    connectRegions(local.stack, 'ToWest', { local, peer });
+    const { Properties } = onlyIn(local.stack, 'AWS::EC2::VPCPeeringConnection');
     expect(Properties.PeerRegion).toBe('us-west-2');
     expect(Properties.PeerVpcId).toMatchObject({ 'Fn::GetStackOutput': { Region: 'us-west-2' } });
     expect(JSON.stringify(Properties)).not.toContain('Fn::ImportValue');
@@ -164,7 +164,7 @@ describe('flows', () => {
 
   test('create an egress and an ingress rule for one port, with a description', () => {
     const stack = withFlow((scope, { webheads, ring }) =>
-      allow(scope, 'Read', { from: webheads, to: ring, port: 9042, why: 'webheads read' }),
+      allow(scope, 'Read', { from: webheads, to: ring, port: 9042, reason: 'webheads read' }),
     );
     const rule = { IpProtocol: 'tcp', FromPort: 9042, ToPort: 9042, Description: 'webheads read' };
     expect(onlyIn(stack, 'AWS::EC2::SecurityGroupEgress').Properties).toMatchObject(rule);
@@ -173,7 +173,7 @@ describe('flows', () => {
 
   test('to the internet create only an egress rule', () => {
     const stack = withFlow((scope, { webheads }) =>
-      allow(scope, 'Push', { from: webheads, to: INTERNET, port: 443, why: 'pushes' }),
+      allow(scope, 'Push', { from: webheads, to: INTERNET, port: 443, reason: 'pushes' }),
     );
     expect(onlyIn(stack, 'AWS::EC2::SecurityGroupEgress').Properties.CidrIp).toBe('0.0.0.0/0');
     expect(resourcesIn(stack, 'AWS::EC2::SecurityGroupIngress')).toEqual([]);

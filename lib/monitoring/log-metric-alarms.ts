@@ -1,7 +1,4 @@
-/**
- * Alarms on custom metrics ("figures"). Log routers, the instances that collect all logs, extract these metrics from
- * log lines and publish them to CloudWatch. In each alarm, `article` is the title and `which` is a name suffix.
- */
+/** Alarms on the custom metrics that log routers extract from log lines and publish to CloudWatch. */
 
 import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../app/cassandra/node/config.ts';
 import { HOUR_SECONDS, MINUTE_SECONDS } from '../../app/platform/durations.ts';
@@ -27,7 +24,7 @@ interface LogMetricAlarmsOptions {
 }
 
 /** Adds alarms on log-based metrics and router metrics. */
-export function addFigureAlarms(alarms: Alarms, options: LogMetricAlarmsOptions): void {
+export function addLogMetricAlarms(alarms: Alarms, options: LogMetricAlarmsOptions): void {
   const { environment, region, routers } = options;
   const namespace = metricsNamespace(environment);
   const witness = isPrimary(environment, region) ? witnessRegion(environment) : undefined;
@@ -51,8 +48,8 @@ function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
     dimensions: { Node: name },
   });
   alarms.add(`${pascal(name)}Fills`, {
-    article: 'Cassandra disk usage is high',
-    which: name,
+    title: 'Cassandra disk usage is high',
+    nameSuffix: name,
     metric: metric('VolumeUsedPercent', 'Maximum'),
     when: 'above',
     threshold: VOLUME_PERCENT_MAX,
@@ -60,26 +57,26 @@ function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
     periodSeconds: FIVE_MINUTES_SECONDS,
   });
   alarms.add(`${pascal(name)}CertificateOld`, {
-    article: 'Cassandra certificate expires soon',
-    which: name,
+    title: 'Cassandra certificate expires soon',
+    nameSuffix: name,
     metric: metric('CertificateDays', 'Minimum'),
     when: 'below',
     threshold: CERTIFICATE_DAYS_MIN,
     periods: 1,
     periodSeconds: HOUR_SECONDS,
     // Keep the alarm state while the node is down, because its certificate does not change.
-    missing: 'ignore',
+    treatMissingData: 'ignore',
   });
   alarms.add(`${pascal(name)}RepairLate`, {
-    article: 'Cassandra repair is overdue',
-    which: name,
+    title: 'Cassandra repair is overdue',
+    nameSuffix: name,
     metric: metric('RepairDays', 'Maximum'),
     when: 'above',
     threshold: REPAIR_DAYS_MAX,
     periods: 1,
     periodSeconds: HOUR_SECONDS,
     // Keep the alarm state while the node is down, because no repair runs then.
-    missing: 'ignore',
+    treatMissingData: 'ignore',
   });
 }
 
@@ -89,13 +86,13 @@ function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
  */
 function addWitnessAlarm(alarms: Alarms, namespace: string, name: string): void {
   alarms.add(`${pascal(name)}Silent`, {
-    article: 'Cassandra node is unhealthy',
-    which: name,
+    title: 'Cassandra node is unhealthy',
+    nameSuffix: name,
     metric: { namespace, name: 'NodeWell', statistic: 'Minimum', dimensions: { Node: name } },
     when: 'below',
     threshold: 1,
     periods: 5,
-    missing: 'breaching',
+    treatMissingData: 'breaching',
   });
 }
 
@@ -115,27 +112,27 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
   });
   const sustained = { when: 'above', periods: 3, periodSeconds: FIVE_MINUTES_SECONDS } as const;
   alarms.add(`${id}Waits`, {
-    article: 'Log delivery is delayed',
-    which: router,
+    title: 'Log delivery is delayed',
+    nameSuffix: router,
     metric: oldestLineAge('search'),
     threshold: SEARCH_WAIT_SECONDS_MAX,
     ...sustained,
     // Routers publish this metric every minute. If it is missing, the other alarms in this file have no data either.
     // Replacing a router during a deploy is too quick to fire the alarm.
-    missing: 'breaching',
+    treatMissingData: 'breaching',
   });
   if (hasArchive) {
     alarms.add(`${id}ArchiveWaits`, {
-      article: 'Log delivery is delayed',
-      which: `${router}, archive`,
+      title: 'Log delivery is delayed',
+      nameSuffix: `${router}, archive`,
       metric: oldestLineAge('archive'),
       threshold: ARCHIVE_WAIT_SECONDS_MAX,
       ...sustained,
     });
   }
   alarms.add(`${id}Refused`, {
-    article: 'OpenSearch is rejecting log lines',
-    which: router,
+    title: 'OpenSearch is rejecting log lines',
+    nameSuffix: router,
     metric: { namespace, name: 'LinesRefused', statistic: 'Sum', dimensions: { Router: router } },
     when: 'above',
     threshold: 0,
@@ -149,20 +146,20 @@ function addCountAlarms(alarms: Alarms, namespace: string, { ringNodes }: Region
   const counterAlarmProps = (name: string) =>
     ({ metric: { namespace, name, statistic: 'Sum' }, when: 'above', periodSeconds: FIVE_MINUTES_SECONDS }) as const;
   alarms.add('LinesLost', {
-    article: 'Log lines were lost',
+    title: 'Log lines were lost',
     ...counterAlarmProps('LinesLost'),
     threshold: 0,
     periods: 1,
   });
   if (ringNodes.length > 0)
     alarms.add('HintsNotKept', {
-      article: 'Cassandra hint window is exceeded',
+      title: 'Cassandra hint window is exceeded',
       ...counterAlarmProps('HintsNotKept'),
       threshold: 0,
       periods: 1,
     });
   alarms.add('ProcessesEnd', {
-    article: 'Service processes are crash-looping',
+    title: 'Service processes are crash-looping',
     ...counterAlarmProps('ProcessesRestarted'),
     threshold: RESTARTS_MAX,
     // Short enough to fire while a deploy watches it, although this metric arrives up to three minutes late.
