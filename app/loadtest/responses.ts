@@ -8,6 +8,7 @@ import type { RequestError } from './recorder.ts';
 
 /** A response with an unexpected status, from the token server, a storage node or the mail sink. */
 export class UnexpectedStatus extends Error {
+  override readonly name = 'UnexpectedStatus';
   readonly statusCode: number;
   constructor(statusCode: number) {
     super(`status ${statusCode}`);

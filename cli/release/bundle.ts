@@ -4,7 +4,7 @@
  */
 
 import './esbuild-without-thread.ts';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { isSourceName } from '../project/source-files.ts';
@@ -34,15 +34,6 @@ const BANNER =
   "import { createRequire as createRequireOfRelease } from 'node:module'; const require = createRequireOfRelease(import.meta.url);";
 
 /**
- * The code of esbuild's `keepNames` helper, which is patched in the output.
- * The helper redefines a closure's name each time the closure is created, which took a sixth of the API service's CPU
- * time. Only classes need the helper, because errors take their names from their classes.
- */
-const SET_NAME = '__defProp(target,"name",{value,configurable:!0})';
-/** The patched code. It sets only names that sort before "a", which includes the capitalized names of classes. */
-const SET_CLASS_NAME = `value<"a"?${SET_NAME}:target`;
-
-/**
  * Writes the contents of a release.
  * @param root the project root.
  * @param folder an empty output directory.
@@ -63,7 +54,7 @@ export function writeReleaseContent({
   nodeVersion: string;
 }): void {
   const releaseInfo = { version, source: 'picl-idp', release };
-  const { outputFiles } = buildSync({
+  buildSync({
     absWorkingDir: root,
     entryPoints: { ...ENTRY_POINTS },
     outdir: folder,
@@ -72,11 +63,10 @@ export function writeReleaseContent({
     platform: 'node',
     target: 'node26',
     format: 'esm',
-    write: false,
-    // Identifiers are not minified, to keep function names in stack traces.
+    // Identifiers are not minified, to keep function names in stack traces. `keepNames` would cost a sixth of the API's
+    // CPU time, because it redefines a closure's name each time the closure is created.
     minifySyntax: true,
     minifyWhitespace: true,
-    keepNames: true,
     legalComments: 'none',
     alias: { 'node:http': './app/platform/http/node-http.cjs' },
     banner: { js: BANNER },
@@ -89,12 +79,6 @@ export function writeReleaseContent({
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     logLevel: 'error',
   });
-  if (!outputFiles.some(({ text }) => text.includes(SET_NAME)))
-    throw new Error(
-      `no bundle contains ${SET_NAME}: adapt SET_NAME in cli/release/bundle.ts to this version of esbuild`,
-    );
-  mkdirSync(folder, { recursive: true });
-  for (const { path, text } of outputFiles) writeFileSync(path, text.replace(SET_NAME, SET_CLASS_NAME));
   buildPages({ root, folder: join(folder, 'pages') });
   cpSync(join(root, 'app/host/units'), join(folder, 'units'), { recursive: true, filter: isSourceName });
   writeFileSync(join(folder, 'package.json'), '{"type":"module"}\n');

@@ -14,6 +14,7 @@ export interface Check<Name extends string = string> {
 export type Checks = readonly Check[];
 
 export class CheckError extends Error {
+  override readonly name = 'CheckError';
   readonly verdict: 'failed' | 'skipped' | 'inconclusive';
   readonly isFinal: boolean;
   /** From the service's error response, if there was one. */
