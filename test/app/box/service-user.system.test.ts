@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
+  globSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -19,6 +20,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { findPorts } from '../../../app/box/network/ports.ts';
 import { until } from '../../../tools/waiting.ts';
+import { checkout } from '../../support/stacks/checkout.ts';
 import { runAsService, type ServiceRun } from './children/system-service.ts';
 
 jest.setTimeout(240_000);
@@ -31,6 +33,7 @@ let data: string;
 let box: ServiceRun | undefined;
 
 beforeAll(() => {
+  asRoot('release');
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   chmodSync(folder, 0o755);
   data = join(folder, 'volume');
@@ -67,6 +70,19 @@ test('a first start works on a group-writable volume, from a read-only checkout'
   expect(await post(await start(), 'create')).toBe(200);
   expect(statSync(data).mode & 0o7777).toBe(0o2770);
   expect(statSync(join(data, 'accounts.sqlite')).mode & 0o777).toBe(0o600);
+});
+
+test('a read-only checkout that nobody has built exits with 78, and a start by root builds it for its owner', async () => {
+  const root = checkout(join(folder, 'unbuilt'));
+  const inCheckout = ['env', `--chdir=${root}`];
+  const { exitCode, output } = await start([], [...inCheckout, ...AS_USER]);
+  expect([exitCode, output()]).toEqual([78, expect.stringContaining(`run "npm run release" in ${root} as its owner`)]);
+
+  chownSync(root, USER, USER);
+  await (await start(['--help'], inCheckout)).stop();
+  const built = globSync(`${root}/{dist,.cache}/**`);
+  expect(built).toContainEqual(expect.stringMatching(/\/box\.js$/));
+  expect(built.filter((path) => lstatSync(path).uid !== USER)).toEqual([]);
 });
 
 test('commands that root runs leave every file to the service', async () => {

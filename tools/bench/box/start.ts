@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findPorts } from '../../../app/box/network/ports.ts';
-import { buildForStart } from '../../../cli/release/start-release.ts';
+import { releaseForStart } from '../../../cli/release/start-release.ts';
 import { manageProcess } from '../processes.ts';
 import type { Workbench } from '../workbench.ts';
 
@@ -36,7 +36,7 @@ export async function startWithNpm(bench: Workbench, flags: readonly string[] = 
  * @param wrapper a command that executes its arguments
  */
 export async function startRelease(bench: Workbench, wrapper: readonly string[] = []): Promise<ReleaseBox> {
-  const program = join(buildForStart(process.cwd()).folder, 'picl-idp.js');
+  const program = join(releaseForStart(process.cwd()), 'picl-idp.js');
   const dataFolder = await mkdtemp(join(bench.folder, 'data-'));
   const { port } = await findPorts({ port: 0 });
   const otherPorts = ['--mail-port', '--token-port', '--storage-port'].flatMap((option) => [option, '0']);

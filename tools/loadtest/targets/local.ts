@@ -14,7 +14,7 @@ import { generateDsaPrivateKeyHex } from '../../../app/domain/browserid/assertio
 import { isLoopback, withoutBrackets } from '../../../app/platform/http/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/http/no-token-server.ts';
 import { findMysqld } from '../../../cli/mysql/mysqld.ts';
-import { buildForStart } from '../../../cli/release/start-release.ts';
+import { releaseForStart } from '../../../cli/release/start-release.ts';
 import { cpuOfBox } from './cpu.ts';
 import { fillSyncData } from './sync-data.ts';
 import { type Program, type RunContext, type RunRequirements, seed, type Target } from './target.ts';
@@ -167,7 +167,7 @@ function spawnProgram(
   variables?: NodeJS.ProcessEnv,
 ) {
   signal.throwIfAborted();
-  const program = join(buildForStart(join(import.meta.dirname, '../../..')).folder, `${name}.js`);
+  const program = join(releaseForStart(join(import.meta.dirname, '../../..')), `${name}.js`);
   const nodeFlags = name === 'box' ? BOX_NODE_FLAGS : [];
   const child = spawn(process.execPath, [...nodeFlags, program, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
