@@ -4,6 +4,11 @@ import { run } from 'jest';
 
 const OPEN_HANDLES_TIMEOUT_MS = 5000;
 
+// Node applies this variable as it starts, before jest.config.js can remove the shell's proxy.
+const { NODE_USE_ENV_PROXY, ...variables } = process.env;
+if (NODE_USE_ENV_PROXY !== undefined)
+  process.execve?.(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)], variables);
+
 // For jest.config.js, which also reads the remaining arguments.
 [process.env['TEST_LANE']] = process.argv.splice(2, 1);
 await run();

@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * Prints the parts that the arguments of `.ci/run` select. This folder is plain JavaScript without dependencies,
- * because it runs before `npm ci`, on the host's Node.
+ * because it runs before `npm ci`.
  */
 
 const { changedPaths } = require('./changes.cjs');

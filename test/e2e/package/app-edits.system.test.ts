@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, tes
 import { git } from '../../../cli/project/git.ts';
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { temporaryFolder } from '../../support/stacks/checkout.ts';
-import { cloneWorkingTree, commitAll, edit, shellIn } from './support/adopter.ts';
+import { cloneWorkingTree, commitAll, edit, INIT_ANSWERS, shellIn } from './support/adopter.ts';
 
 jest.setTimeout(900_000);
 
@@ -24,10 +24,6 @@ const VARIABLES = {
   // The snapshot test runs with a name filter, which CI would report as skipped tests.
   CI: '',
 };
-const INIT_OPTIONS = [
-  '--name dev --domain idp.example.org --mailbox operators@example.org --regions us-east-1 --size box',
-  '--account 111111111111 --hosted-zone-id Z0DEV6789ABCDEFGHIJK --zones us-east-1a=use1-az1 --json',
-].flatMap((line) => line.split(' '));
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());
@@ -248,7 +244,7 @@ describe('in a project from init', () => {
   };
   beforeAll(async () => {
     const upstream = cloneWorkingTree(join(folder.path, 'upstream'));
-    await outputOf(project, join(upstream, 'bin/picl-idp.cjs'), 'init', ...INIT_OPTIONS);
+    await outputOf(project, join(upstream, 'bin/picl-idp.cjs'), 'init', '--name', 'dev', '--json', ...INIT_ANSWERS);
   });
   testEdits(project, EDITS);
 

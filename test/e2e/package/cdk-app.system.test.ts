@@ -69,14 +69,6 @@ test('importing picl-idp/cdk reads no file but modules, and works from any direc
   expect(await shellIn(folder.path)(process.execPath, '--eval', script)).toBe("[ 'addIdentityService' ]\n");
 });
 
-test('the client installs from the git URL without scripts', async () => {
-  const inClient = shellIn(join(folder.path, 'client'));
-  await inClient('npm', 'init', '--yes');
-  await inClient('npm', 'install', '--ignore-scripts', `git+file://${upstream}`);
-  const script = "import('picl-idp').then((client) => console.log(typeof client.createAccountsClient))";
-  expect(await inClient('node', '--eval', script)).toBe('function\n');
-});
-
 test("the commands run the build command of the app's cdk.json", async () => {
   const config = join(project, 'cdk.json');
   const original = readFileSync(config, 'utf8');

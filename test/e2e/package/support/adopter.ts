@@ -25,6 +25,12 @@ const ENV = {
   npm_config_audit: 'false',
 };
 
+/** With these, `init` asks nothing and needs no AWS account. */
+export const INIT_ANSWERS = [
+  '--domain idp.example.org --mailbox operators@example.org --regions us-east-1 --size box',
+  '--account 111111111111 --hosted-zone-id Z0DEV6789ABCDEFGHIJK --zones us-east-1a=use1-az1',
+].flatMap((line) => line.split(' '));
+
 /** Returns a function that runs a command in `cwd` and resolves to its stdout. */
 export function shellIn(cwd: string, variables: NodeJS.ProcessEnv = {}) {
   mkdirSync(cwd, { recursive: true });

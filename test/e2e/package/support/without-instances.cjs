@@ -6,16 +6,19 @@ dns.resolveNs = async () => JSON.parse(process.env.STAND_IN_NAME_SERVERS);
 dns.resolveCaa = async () => [];
 syncBuiltinESMExports();
 
-const MODULES = {
-  '/smoke-test/smoke-test.ts':
-    "export const runSmokeTest = async () => ({ checks: ['accounts heartbeat', 'sign in'].map((name) => ({ name, verdict: 'passed' })) });",
-  '/smoke-test/existing-user.ts':
-    'export const existingUser = { create: async () => ({ user: {}, checks: [] }), check: async () => [], delete: async () => {} };',
+/** What is appended to the chunk of the bundled command that has each declaration. */
+const REPLACEMENTS = {
+  'function runSmokeTest(':
+    "runSmokeTest = async () => ({ checks: ['accounts heartbeat', 'sign in'].map((name) => ({ name, verdict: 'passed' })) });",
+  'var existingUser = ':
+    'Object.assign(existingUser, { create: async () => ({ user: {}, checks: [] }), check: async () => [], delete: async () => {} });',
 };
 registerHooks({
-  resolve: (specifier, context, nextResolve) => {
-    const [, source] = Object.entries(MODULES).find(([path]) => specifier.endsWith(path)) ?? [];
-    if (source === undefined) return nextResolve(specifier, context);
-    return { url: `data:text/javascript,${encodeURIComponent(source)}`, shortCircuit: true };
+  load: (url, context, nextLoad) => {
+    const loaded = nextLoad(url, context);
+    if (!url.includes('/package-dist/')) return loaded;
+    const source = String(Buffer.from(loaded.source));
+    const replacements = Object.entries(REPLACEMENTS).filter(([declaration]) => source.includes(declaration));
+    return { ...loaded, source: [source, ...replacements.map(([, code]) => code)].join('\n') };
   },
 });
