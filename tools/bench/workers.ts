@@ -44,7 +44,7 @@ function startWorker<Request extends object, Report>(
       stdio: ['ignore', output, output, 'ipc'],
       // JSON would drop the statement parameters that are undefined.
       serialization: 'advanced',
-      execArgv: nodeFlags,
+      execArgv: [...nodeFlags],
     }),
   );
   if (core !== undefined) pinToCore(worker, core);

@@ -44,7 +44,7 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
   const child = fork(program, parameters, {
     env: environment,
     stdio: ['ignore', destination, destination, 'ipc'],
-    execArgv: nodeFlags,
+    execArgv: [...nodeFlags],
   });
   if (typeof output === 'function') {
     for (const stream of [child.stdout, child.stderr]) if (stream !== null) output(stream);

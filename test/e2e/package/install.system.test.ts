@@ -21,11 +21,11 @@ const USES_TYPES = `import { type AccountsClient, createAccountsClient, type Ses
 import { addIdentityService } from 'picl-idp/cdk';
 
 const client: AccountsClient = createAccountsClient({ url: 'http://127.0.0.1:9000' });
-export const session: Promise<Session> = client.createAccount({ email: 'a@example.org', password: 'a' });
+const session: Promise<Session> = client.createAccount({ email: 'a@example.org', password: 'a' });
 // @ts-expect-error: the URL is a string
 createAccountsClient({ url: 1 });
 // @ts-expect-error: an environment needs more than a name
-export const environments: Parameters<typeof addIdentityService>[1]['environments'] = [{ name: 'prod' }];
+const environments: Parameters<typeof addIdentityService>[1]['environments'] = [{ name: 'prod' }];
 `;
 
 const folder = temporaryFolder();
