@@ -25,6 +25,8 @@ interface DeployTarget {
   readonly assembly: string | undefined;
   /** If set, services run only in this region. */
   readonly only?: string | undefined;
+  /** The checkout whose command runs the first deploy. @default this one */
+  readonly checkout?: string | undefined;
 }
 
 /** Returns the arguments of `picl-idp`. In a rehearsal, alarms never fire and the nightly deletion never runs. */
@@ -50,7 +52,7 @@ export function createStartupSteps({ emulator, operator }: Rehearsal, target: De
     // Only an administrator can set up an empty account.
     {
       name: `npx picl-idp ${parameters.join(' ')}`,
-      run: (report) => operator.runCliAsAdministrator(parameters, report),
+      run: (report) => operator.runCliAsAdministrator(parameters, report, target.checkout),
     },
     {
       name: 'wait for the services to connect to the database',

@@ -13,10 +13,8 @@ import { sandboxEnvironment } from './sandbox-environment.ts';
 import { type Destination, forwardThroughInstance } from './session/port-forwarding.ts';
 import type { EmulatedAccount, InstanceManager } from './types.ts';
 
-const PROGRAMS = {
-  'picl-idp': join(import.meta.dirname, '../../bin/picl-idp.cjs'),
-  cdk: join(import.meta.dirname, '../../node_modules/aws-cdk/bin/cdk'),
-};
+const ROOT = join(import.meta.dirname, '../..');
+const PROGRAMS = { 'picl-idp': 'bin/picl-idp.cjs', cdk: 'node_modules/aws-cdk/bin/cdk' };
 /** Contains the fake Session Manager plugin, which the AWS CLI and `picl-idp` invoke. */
 const PLUGIN_FOLDER = join(import.meta.dirname, 'session');
 /** The number of trailing output lines to include in an error. */
@@ -44,8 +42,15 @@ export interface OperatorWorkstation {
    * @throws Error with the last lines of output if the command fails.
    */
   runCli(parameters: readonly string[], onLine: (line: string) => void, region?: string): Promise<void>;
-  /** Like `runCli`, with an administrator's credentials instead of the operator policy. */
-  runCliAsAdministrator(parameters: readonly string[], onLine: (line: string) => void): Promise<void>;
+  /**
+   * Like `runCli`, with an administrator's credentials instead of the operator policy.
+   * @param checkout the absolute path of another checkout, whose command then runs there.
+   */
+  runCliAsAdministrator(
+    parameters: readonly string[],
+    onLine: (line: string) => void,
+    checkout?: string,
+  ): Promise<void>;
   /** Like `runCli`, for the CDK CLI. */
   runCdk(parameters: readonly string[], onLine: (line: string) => void): Promise<void>;
   close(): Promise<void>;
@@ -94,13 +99,14 @@ export function openOperatorWorkstation(
         onLine,
       );
     },
-    runCliAsAdministrator: (parameters, onLine) => {
+    runCliAsAdministrator: (parameters, onLine, checkout) => {
       const credentials = { AWS_ACCESS_KEY_ID: ADMINISTRATOR_KEY };
       return run(
         'picl-idp',
         parameters,
         { ...sandboxEnvironment(process.env), ...environment, ...credentials },
         onLine,
+        checkout,
       );
     },
     runCdk: (parameters, onLine) =>
@@ -116,8 +122,10 @@ async function run(
   parameters: readonly string[],
   environment: NodeJS.ProcessEnv,
   onLine: (line: string) => void,
+  checkout?: string,
 ): Promise<void> {
-  const child = spawn(process.execPath, [PROGRAMS[program], ...parameters], {
+  const child = spawn(process.execPath, [join(checkout ?? ROOT, PROGRAMS[program]), ...parameters], {
+    cwd: checkout,
     env: environment,
     stdio: ['ignore', 'pipe', 'pipe'],
   });

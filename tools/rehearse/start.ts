@@ -25,6 +25,7 @@ import { sandboxInitPid, startSandbox } from './sandbox.ts';
 export interface StartOptions extends TemplatesOptions {
   readonly environment: string;
   readonly only?: string;
+  readonly checkout?: string;
   readonly keep: boolean;
   readonly vm: boolean;
 }
@@ -36,7 +37,7 @@ export const IMAGE_CACHE = `${CACHE_DIRECTORY}/images`;
 const TEMP_PREFIX = 'once-';
 
 /** Resolves when the rehearsal exits. */
-export async function start({ environment, only, keep, vm, assembly, json }: StartOptions): Promise<void> {
+export async function start({ environment, only, checkout, keep, vm, assembly, json }: StartOptions): Promise<void> {
   createCacheDirectory();
   const problems = unmetRequirements(readHost(CACHE_DIRECTORY, vm ? VM_PACKAGES : {}));
   if (problems.length > 0) throw new Error(problems.join('\n'));
@@ -73,6 +74,7 @@ export async function start({ environment, only, keep, vm, assembly, json }: Sta
     '--images',
     JSON.stringify(Object.fromEntries(images)),
     ...(only === undefined ? [] : ['--only', only]),
+    ...(checkout === undefined ? [] : ['--checkout', resolve(checkout)]),
     ...(json ? ['--json'] : []),
   ];
   const sandbox = startSandbox(RUNTIME_DIRECTORY, supervisorCommand);

@@ -29,6 +29,7 @@ const { values: options } = parseArgs({
     folder: { type: 'string', default: '' },
     /** If set, services run only in this region. */
     only: { type: 'string' },
+    checkout: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
 });

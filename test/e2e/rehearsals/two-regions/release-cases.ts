@@ -31,7 +31,7 @@ async function buildRelease(environment: string, place: keyof typeof PLACES, sta
 }
 
 /** Returns the release of each webhead in a region. */
-async function releasesIn(rehearsal: TestRehearsal, region: string): Promise<readonly string[]> {
+export async function releasesIn(rehearsal: TestRehearsal, region: string): Promise<readonly string[]> {
   const listWebheads = async () =>
     (await rehearsal.status()).machines.filter((one) => one.role === 'webhead' && one.region === region);
   // A cancelled refresh terminates its instances after the stack's rollback has ended.
