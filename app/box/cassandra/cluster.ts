@@ -177,7 +177,7 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     },
     // On AWS, this permits a node to start with an empty volume. A box manages its data folder itself and has no other
     // nodes.
-    admit: async () => 'unknown',
+    admit: async () => 'admitted',
     runCommand: async (_node, command, ...[parameters]) => {
       const response = await runNodeCommand(command, parameters, node);
       if ('operationMode' in response && response.operationMode === 'NORMAL') onServing();

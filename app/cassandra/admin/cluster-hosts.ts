@@ -5,11 +5,6 @@ import type { Admission } from '../node/configuration/admit.ts';
 import type { JoinMode } from '../node/configuration/joining.ts';
 import type { PlannedNode } from './cluster-plan.ts';
 
-/** The node runs an older release that does not have the requested command. */
-export class CommandUnknown extends Error {
-  override readonly name = 'CommandUnknown';
-}
-
 /** A node's current instance. */
 export interface NodeInstance {
   /** For display, for example an EC2 instance ID. */
@@ -50,13 +45,12 @@ export interface ClusterHosts {
    * Allows Cassandra to start on an empty or restored volume, and sets how the node joins the cluster. Changes nothing
    * on any other volume.
    * @param mode omit it to only read the volume's state.
-   * @returns `unknown` if the node runs an older release, which starts on any volume without this step.
    * @throws Error explaining why the instance does not respond.
    */
-  admit(node: PlannedNode, mode?: JoinMode): Promise<Admission | 'unknown'>;
+  admit(node: PlannedNode, mode?: JoinMode): Promise<Admission>;
   /**
    * Runs a `cassandra-node` command on the node.
-   * @throws CommandUnknown; Error explaining why the node does not respond.
+   * @throws Error explaining why the node does not respond.
    */
   runCommand<Name extends NodeCommandName>(
     node: PlannedNode,

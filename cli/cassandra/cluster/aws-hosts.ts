@@ -5,7 +5,7 @@
 
 import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import type * as z from 'zod';
-import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../../app/cassandra/admin/cluster-hosts.ts';
+import type { ClusterHosts, NodeInstance } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import {
   NODE_COMMANDS,
@@ -26,8 +26,9 @@ import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-
 const SIDECAR_COMMAND =
   '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
 const OUTPUT_CHARACTERS_MAX = 300;
-/** The sidecar's error for a command that its release lacks. */
-const UNKNOWN_COMMAND = 'error: unknown command';
+const VERSION_COMMAND = '/opt/picl-idp/node/bin/node /opt/picl-idp/release/picl-idp.js --version';
+
+type NodeName = Pick<PlannedNode, 'name' | 'dataCentre'>;
 
 export function openAwsHosts(environment: Environment, clock: Clock = systemClock): ClusterHosts {
   return {
@@ -55,21 +56,16 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
     },
     admit: async (node, mode) => {
       const { id: instanceId } = await findInstance(environment, node);
-      try {
-        const text = await runOnInstance(
-          { region: node.dataCentre, instanceId, clock },
-          [SIDECAR_COMMAND, 'admit', ...(mode === undefined ? [] : [mode])].join(' '),
-        );
-        return parseResult(text, { schema: admissionResult, command: 'admit' }).state;
-      } catch (error) {
-        if (error instanceof CommandUnknown) return 'unknown';
-        throw error;
-      }
+      const text = await runCommand(
+        { region: node.dataCentre, instanceId, clock },
+        [SIDECAR_COMMAND, 'admit', ...(mode === undefined ? [] : [mode])].join(' '),
+      );
+      return parseResult(text, { schema: admissionResult, command: 'admit' }).state;
     },
     runCommand: async (node, command, ...[parameters]) => {
       const line = commandLine(command, parseNodeParameters(command, parameters));
       const { id: instanceId } = await findInstance(environment, node);
-      const text = await runOnInstance({ region: node.dataCentre, instanceId, clock }, line);
+      const text = await runCommand({ region: node.dataCentre, instanceId, clock }, line);
       return parseResult(text, {
         schema: NODE_COMMANDS[command].resultSchema as z.ZodType<NodeResult<typeof command>>,
         command,
@@ -79,7 +75,18 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
   };
 }
 
-async function findInstance(environment: Environment, node: PlannedNode): Promise<NodeInstance> {
+/** @returns the version of the release in a node's image, or undefined if it is too old to have `--version`. */
+export async function readNodeVersion(environment: Environment, node: NodeName): Promise<string | undefined> {
+  const { id: instanceId } = await findInstance(environment, node);
+  try {
+    return (await runCommand({ region: node.dataCentre, instanceId, clock: systemClock }, VERSION_COMMAND)).trim();
+  } catch (error) {
+    if (error instanceof CommandFailed && /unknown option|Cannot find module/.test(error.message)) return undefined;
+    throw error;
+  }
+}
+
+async function findInstance(environment: Environment, node: NodeName): Promise<NodeInstance> {
   const { Instances: instances = [], LaunchTemplate: groupTemplate } = await readGroup(environment, node);
   // Report a terminating instance first, because Cassandra may still be running on it.
   const instance = instances.find(({ LifecycleState: state }) => state !== 'InService') ?? instances[0];
@@ -93,10 +100,7 @@ async function findInstance(environment: Environment, node: PlannedNode): Promis
 }
 
 /** Finds the Auto Scaling group by its Name tag, because CloudFormation generates the group name. */
-async function readGroup(
-  environment: Environment,
-  { name, dataCentre: region }: PlannedNode,
-): Promise<AutoScalingGroup> {
+async function readGroup(environment: Environment, { name, dataCentre: region }: NodeName): Promise<AutoScalingGroup> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
   return withClient(new sdk.AutoScalingClient({ region }), async (client) => {
     const tag = { Name: 'tag:Name', Values: [`${environment.name} ${name}`] };
@@ -160,16 +164,6 @@ function commandLine(command: NodeCommandName, parameters: object): string {
   if (Object.keys(parameters).length === 0) return `${SIDECAR_COMMAND} ${command}`;
   const json = JSON.stringify(parameters).replaceAll('{{', '{\\u007b').replaceAll("'", '\\u0027');
   return `${SIDECAR_COMMAND} ${command} '${json}'`;
-}
-
-/** @returns the command's standard output. */
-async function runOnInstance(instance: Parameters<typeof runCommand>[0], line: string): Promise<string> {
-  return runCommand(instance, line).catch((error: unknown) => {
-    if (!(error instanceof CommandFailed && error.message.startsWith(UNKNOWN_COMMAND))) throw error;
-    throw new CommandUnknown(
-      "the node's release does not support this command: run npx picl-idp ring roll to update it",
-    );
-  });
 }
 
 function parseResult<Result>(

@@ -106,7 +106,7 @@ function upgradeCommand(): Command {
  * Defines a command that requires confirmation.
  * @param load imports the implementation lazily, so that `--help` stays fast.
  */
-export function operationCommand<Options>(
+function operationCommand<Options>(
   name: string,
   load: () => Promise<(environment: string | undefined, options: Options, context: Terminal) => Promise<void>>,
 ): Command {

@@ -27,7 +27,7 @@ export async function joinNode(
   const { hosts, clock } = context;
   const { name } = node;
   // Peers gossip to a replacement only if it is one of their seeds. One peer is enough, so errors are ignored: some may
-  // be down, or run a release without this command.
+  // be down.
   const peers = mode === 'replace' && !node.seed ? members.filter((member) => member.name !== name) : [];
   const setExtraSeed = (seed: { address?: string }) =>
     Promise.allSettled(peers.map((peer) => hosts.runCommand(peer, 'extra-seed', seed)));

@@ -10,11 +10,8 @@ import { updateRepairRecords } from './records.ts';
 
 /** Timeout for starting a repair. It is long because Cassandra computes the ranges to repair before it responds. */
 const START_TIMEOUT_MS = 20_000;
-/**
- * JVM start time in ms, which lets the caller detect a restart. A restart resets Cassandra's repair numbers. Older
- * releases omit this field.
- */
-const startedAt = z.number().optional();
+/** JVM start time in ms, which lets the caller detect a restart. A restart resets Cassandra's repair numbers. */
+const startedAt = z.number();
 
 export const REPAIR_COMMANDS = {
   'repair-begin': nodeCommand({

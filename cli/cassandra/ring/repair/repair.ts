@@ -156,8 +156,8 @@ async function tryRepair(
   let failure: string | undefined;
   await waitForCondition(waitOptions, async () => {
     const status = await hosts.runCommand(node, 'repair-look', { number });
-    const hasRestarted = startedAt === undefined ? status.state === 'unknown' : status.startedAt !== startedAt;
-    if (hasRestarted) throw repairError(node, request.keyspace, 'Cassandra restarted during the repair');
+    if (status.startedAt !== startedAt)
+      throw repairError(node, request.keyspace, 'Cassandra restarted during the repair');
     // Remove the long list of token ranges from the message.
     if (status.state === 'failed') failure = status.said.replace(/ for range \[.*\]\]/, '');
     // The state is `unknown` while the repair is queued.

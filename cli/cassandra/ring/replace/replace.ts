@@ -73,7 +73,7 @@ async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<
 }
 
 /** @throws ClusterRefused unless the volume is empty, is still streaming, or will be replaced. */
-async function inspectVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
+async function inspectVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | undefined> {
   let reason = `${node.name} still has data`;
   try {
     const volumeState = await hosts.admit(node);

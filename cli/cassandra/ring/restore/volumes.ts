@@ -4,7 +4,7 @@
  * to start).
  */
 
-import { type ClusterHosts, CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
+import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { NodeResult } from '../../../../app/cassandra/node/commands/table.ts';
 import { ClusterRefused, waitForCondition } from '../../../../app/platform/concurrency/wait-for-condition.ts';
@@ -15,11 +15,7 @@ import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from '../steps.ts';
 
 export type RestoreState = NodeResult<'restore-look'>;
 
-/**
- * Reads a node's restore state, starting its instance if necessary.
- * @throws ClusterRefused if the node runs an older release, which would start Cassandra on a restored volume without
- * waiting to be admitted.
- */
+/** Reads a node's restore state, starting its instance if necessary. */
 export async function readRestoreState(
   node: PlannedNode,
   { hosts, clock, onProgress }: StepContext,
@@ -28,10 +24,6 @@ export async function readRestoreState(
   const onWaiting = (detail: string) => onProgress({ ...step, state: 'waiting', detail });
   await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
     await hosts.runCommand(node, 'restore-look').catch(async (error: unknown) => {
-      if (error instanceof CommandUnknown)
-        throw new ClusterRefused(
-          `the release on ${node.name} would serve from a backup immediately: deploy a Cassandra image built from this version, and terminate the instance`,
-        );
       await hosts.startInstance(node);
       throw error;
     });
@@ -67,16 +59,6 @@ export function switchVolume(node: PlannedNode, backup: Backup | undefined, cont
   const { hosts, clock } = context;
   const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
   return runStep(step, context, async (onWaiting) => {
-    // Switching volumes replaces the instance. If the launch settings have changed, the replacement may run an older
-    // release, which would serve the backup's stale data immediately. So replace the instance first, and let
-    // `readRestoreState` check its release before the backup is attached.
-    if (!(await hosts.describeInstance(node)).isCurrent) {
-      await hosts.replaceInstance(node);
-      await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>
-        (await hosts.describeInstance(node)).isCurrent ? undefined : 'the old instance is terminating',
-      );
-      await readRestoreState(node, context);
-    }
     await hosts.newVolume(node, backup?.id);
     await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
       const isAttached =
@@ -102,15 +84,8 @@ export async function assertNoUnfinishedRestore(
   hosts: Pick<ClusterHosts, 'runCommand'>,
   nodes: readonly PlannedNode[],
 ): Promise<void> {
-  const readStage = (node: PlannedNode) =>
-    hosts.runCommand(node, 'restore-look').then(
-      ({ stage }) => stage,
-      (error: unknown) => {
-        if (error instanceof CommandUnknown) return 'none';
-        throw error;
-      },
-    );
-  if (!(await Promise.all(nodes.map(readStage))).includes('restore-ring')) return;
+  const states = await Promise.all(nodes.map((node) => hosts.runCommand(node, 'restore-look')));
+  if (!states.some(({ stage }) => stage === 'restore-ring')) return;
   throw new ClusterRefused(
     'the cluster is half restored and stays closed to services, because it has revoked credentials: run npx picl-idp ring restore again to finish',
   );

@@ -26,8 +26,6 @@ interface RepairCase {
   readonly survivors?: ClusterPlan;
   readonly only?: string;
   readonly since?: number;
-  /** Simulates a release that does not report Cassandra's start time. */
-  readonly isOlder?: boolean;
   /** The repair states of successive polls. Later polls return `done`. */
   readonly looks?: readonly Partial<NodeResult<'repair-look'>>[];
   /** The live nodes of successive polls. */
@@ -37,8 +35,8 @@ interface RepairCase {
 }
 
 async function repairing(repairCase: RepairCase) {
-  const { survivors, only, since, isOlder = false, looks = [], live = [], repairs = [] } = repairCase;
-  const startedAt = isOlder ? undefined : 1;
+  const { survivors, only, since, looks = [], live = [], repairs = [] } = repairCase;
+  const startedAt = 1;
   const seen = [...live];
   const toCome = [...looks];
   const told: string[] = [];
@@ -145,11 +143,6 @@ test('retries a failed repair, and prints the reason without token ranges', asyn
   const { told, error, noted } = await repairing({ only: 'ring-1', looks: [{ state: 'failed', said }] });
   expect({ error, noted }).toEqual({ error: undefined, noted: ['ring-1'] });
   expect(told[1]).toBe('ring-1 picl_claims waiting retrying: Repair session 1 failed with error TIMEOUT');
-});
-
-test('supports older releases, treating an unknown repair as lost', async () => {
-  expect(await repairing({ isOlder: true })).toMatchObject({ error: undefined });
-  expect((await repairing({ isOlder: true, looks: [{ state: 'unknown' }] })).error).toContain('Cassandra restarted');
 });
 
 test('waits for a queued repair', async () =>

@@ -1,7 +1,6 @@
 /** Tests that a restore resumes from any step, and that old and restored nodes never run together. */
 
 import { expect, test } from '@jest/globals';
-import { CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { MIGRATIONS } from '../../../../app/storage/cassandra/migrations/list.ts';
@@ -84,13 +83,6 @@ test('leaves out a node added after the backup, and requires one removed since',
   await expect(simulateVolumes({ members: [...then, '10.0.0.9'] }).restore('monday')).rejects.toThrow(
     'had nodes at 10.0.0.9',
   );
-});
-
-test('changes no volume if the release would serve from a backup immediately', async () => {
-  const { did, context, restore } = simulateVolumes();
-  context.hosts.runCommand = () => Promise.reject(new CommandUnknown('older'));
-  await expect(restore('monday')).rejects.toThrow('would serve from a backup immediately');
-  expect(did).toEqual([]);
 });
 
 test.each([
