@@ -38,7 +38,7 @@ export async function cancelDeploy(context: Context): Promise<Outcome> {
     await confirm(context, 'Cancel the deploy of');
     // A rollback may have started while the question was open.
     if (toCancel.length > 0 && !options.yes) await refuseDuringRollback(context, deployed);
-    for (const stack of toCancel) await cancelUpdate(context, stack);
+    for (const stack of toCancel) await cancelUpdate(stack);
     for (const stack of toRollBack)
       await finishRollback(context, stack).catch((error: unknown) => failures.push(explain(error)));
   }

@@ -1,5 +1,6 @@
 /** The options, dependencies and results that the modules of `picl-idp deploy` share. */
 
+import type { PlannedNode } from '../../app/cassandra/admin/cluster-plan.ts';
 import type { Clock } from '../../app/platform/concurrency/waiting.ts';
 import type { Checks } from '../../app/probe/checks/checklist.ts';
 import type { Environment } from '../../regions/schema.ts';
@@ -41,6 +42,11 @@ export interface Services extends Pick<CheckContext, 'resolveNs' | 'resolveCaa'>
   runCli(cliArguments: readonly string[], log: (line: string) => void): Promise<void>;
   /** @param region selects a storage node. @throws Error if the store is unreachable or not initialized. */
   readSchema(environment: Environment, store: RemoteStore, region?: string): Promise<SchemaState>;
+  /** @returns undefined for a release that cannot print its version. @throws Error if the node does not respond. */
+  readNodeVersion(
+    environment: Environment,
+    node: Pick<PlannedNode, 'name' | 'dataCentre'>,
+  ): Promise<string | undefined>;
   /** Asks the dbwriters for the URLs of the storage nodes. */
   listRegisteredNodes(environment: Environment): Promise<readonly string[]>;
   runSmokeTest(environment: Environment, region: string): Promise<SmokeResult>;

@@ -11,7 +11,7 @@ import type { Checks } from '../../app/probe/checks/checklist.ts';
 import { checkText, hasFailure, hasPassed, isInconclusive, listProblems } from '../smoke-test/checks.ts';
 import { alarmsToWatch, readAlarms, watchAlarms } from './alarms.ts';
 import { BadRelease, type Context, DeployRefused } from './context.ts';
-import { describeUnhealthyRouters, requireNoRouterRegression, tryCountUnhealthyRouters } from './log-routers.ts';
+import { countUnhealthyRouters, describeUnhealthyRouters, requireNoRouterRegression } from './log-routers.ts';
 import { BOOT_TIMEOUT_MS, repeatSmokeTest } from './repeat-smoke-test.ts';
 
 export interface Health {
@@ -31,7 +31,7 @@ export async function readHealth(context: Context, region: string): Promise<Heal
       `the smoke test cannot run in ${region}: ${listProblems(checks).join('; ')}. Fix that, or leave the region out of --smoke-test-regions`,
     );
   const alarms = await readAlarms(context, region);
-  const unhealthyRouters = await tryCountUnhealthyRouters(context, region);
+  const unhealthyRouters = await countUnhealthyRouters(context, region);
 
   const firingAlarmNames = alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name);
   const problems = [...listProblems(checks), ...firingAlarmNames];

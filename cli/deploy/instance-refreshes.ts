@@ -3,7 +3,6 @@
 import { AutoScaling, type InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import { timeoutOptions, withClient } from '../../app/platform/aws/aws.ts';
 import { poll } from '../../app/platform/concurrency/waiting.ts';
-import { explain } from '../../app/platform/text/explain.ts';
 import type { Context } from './context.ts';
 
 const POLL_INTERVAL_MS = 10_000;
@@ -13,7 +12,6 @@ export const STALL_MINUTES = 15;
 
 /** The highest percentage of each refresh that this run has seen, and since when. AWS does not report that time. */
 const progressById = new Map<string | undefined, { readonly percentage: number; readonly since: number }>();
-let hasWarned = false;
 
 /** Call this regularly. @param now in ms since the epoch. */
 export function isStalled(
@@ -36,7 +34,7 @@ export async function waitForRefresh(context: Context, region: string, group: st
   const cancel = `aws autoscaling cancel-instance-refresh --region ${region} --auto-scaling-group-name ${group}`;
   let isReported = false;
   const isIdle = async () => {
-    if (!(await readActiveRefresh(context, region, group))) return true;
+    if (!(await readActiveRefresh(region, group))) return true;
     if (!isReported) reporter.log(`waiting for the instance refresh of ${group}. If it is stuck, run ${cancel}`);
     isReported = true;
     return false;
@@ -47,28 +45,20 @@ export async function waitForRefresh(context: Context, region: string, group: st
 }
 
 /** The API cancels whichever refresh is active, so this does nothing if another one has started since. */
-export async function cancelRefresh(context: Context, region: string, refresh: InstanceRefresh): Promise<void> {
+export async function cancelRefresh(region: string, refresh: InstanceRefresh): Promise<void> {
   const { AutoScalingGroupName = '', InstanceRefreshId } = refresh;
-  if ((await readActiveRefresh(context, region, AutoScalingGroupName))?.InstanceRefreshId !== InstanceRefreshId) return;
+  if ((await readActiveRefresh(region, AutoScalingGroupName))?.InstanceRefreshId !== InstanceRefreshId) return;
   await withClient(new AutoScaling({ region }), (client) =>
     client.cancelInstanceRefresh({ AutoScalingGroupName }, timeoutOptions()),
   );
 }
 
-/** Logs a warning instead of failing, because the roles of earlier versions may lack the permission. */
 export async function readActiveRefresh(
-  { reporter }: Context,
   region: string,
   AutoScalingGroupName: string,
 ): Promise<InstanceRefresh | undefined> {
-  try {
-    const { InstanceRefreshes: [newest] = [] } = await withClient(new AutoScaling({ region }), (client) =>
-      client.describeInstanceRefreshes({ AutoScalingGroupName }, timeoutOptions()),
-    );
-    return ACTIVE_STATES.includes(newest?.Status ?? '') ? newest : undefined;
-  } catch (error) {
-    if (!hasWarned) reporter.log(`warning: cannot list instance refreshes: ${explain(error)}`);
-    hasWarned = true;
-    return undefined;
-  }
+  const { InstanceRefreshes: [newest] = [] } = await withClient(new AutoScaling({ region }), (client) =>
+    client.describeInstanceRefreshes({ AutoScalingGroupName }, timeoutOptions()),
+  );
+  return ACTIVE_STATES.includes(newest?.Status ?? '') ? newest : undefined;
 }

@@ -11,6 +11,7 @@ import { primaryRegion, servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';
 import { requireSessionPlugin } from '../aws/session.ts';
+import { readNodeVersion } from '../cassandra/cluster/aws-hosts.ts';
 import { runCli } from '../project/child.ts';
 import { loadEnvironment } from '../project/environments.ts';
 import { existingUser } from '../smoke-test/existing-user.ts';
@@ -23,6 +24,7 @@ import { deploy } from './deploy.ts';
 import { deleteExistingUser, EXISTING_USER_CHECK } from './existing-user.ts';
 import { acquireLock, type Lock } from './lock.ts';
 import { NIGHTLY_DELETION_CHECK } from './objections.ts';
+import { checkRunningVersion } from './old-versions.ts';
 import { ACCOUNT_CHECK_NAMES } from './prerequisites.ts';
 import { createReporter } from './report.ts';
 import { planAndRollBack } from './rollback-command.ts';
@@ -44,6 +46,7 @@ const SERVICES: Services = {
   resolveNs,
   runCli,
   readSchema,
+  readNodeVersion,
   listRegisteredNodes,
   runSmokeTest,
   existingUser,
@@ -117,7 +120,8 @@ async function deployOrRollBack(context: Context): Promise<Outcome> {
   const { options, reporter } = context;
   // A plan only reads, and a rollback cancels running updates instead of waiting for them.
   const waitForStacks = !options.plan && !options.rollback;
-  const state = await reporter.step('read the account', () => readAccountState(context, { waitForStacks }));
+  const found = await reporter.step('read the account', () => readAccountState(context, { waitForStacks }));
+  const state = { ...found, warnings: [...found.warnings, ...checkRunningVersion(found)] };
   // A run that throws is repeated, and the next run deletes the test account.
   const outcome = await (options.rollback ? planAndRollBack(context, state) : deploy(context, state));
   if (!options.plan) await deleteExistingUser(context, state.deployed);

@@ -19,6 +19,7 @@ import { type Context, DeployRefused, type Outcome } from './context.ts';
 import { notChecked } from './existing-user.ts';
 import { fingerprintOf, haveSameRelease, RELEASE_LAYERS } from './fingerprint.ts';
 import { unknownTypeNotes, withRestoredStacks } from './kept-resources.ts';
+import { checkRollbackVersion } from './old-versions.ts';
 import { type Archive, isReplacingRelease, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { rollBack } from './rollback.ts';
 import { checkRollback, unsafeRollbackMessage } from './rollback-checks.ts';
@@ -33,6 +34,7 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
 
   const interruptedRollbackCause = state.record.value.rollout?.rollbackCause;
   const target = chooseTarget(state);
+  checkRollbackVersion(target);
   const { stacksToRestore, obstacles } = await checkRollback(context, state, target);
   if (obstacles.length > 0) throw new DeployRefused(unsafeRollbackMessage(obstacles));
   printPlan(context, state, target, stacksToRestore);
@@ -44,7 +46,7 @@ export async function planAndRollBack(context: Context, state: AccountState): Pr
   // A new rollback cancels all running updates. A resumed one cancels only those of `stacksToRestore`, which spares its
   // own updates: a stack that it is updating already reports the archived template, and so is not in that list.
   const isResumed = interruptedRollbackCause !== undefined;
-  await cancelReleaseUpdates(context, isResumed ? stacksToRestore : state.deployed);
+  await cancelReleaseUpdates(isResumed ? stacksToRestore : state.deployed);
   await rollBack(context, cause);
 
   const unchecked = notChecked('this run has no test account from before the release');
@@ -137,7 +139,7 @@ async function recordRollbackStart({ deployed, record }: AccountState, target: A
 }
 
 /** Cancels the running CloudFormation updates of those stacks that belong to the release. */
-async function cancelReleaseUpdates(context: Context, stacks: readonly AssembledStack[]): Promise<void> {
+async function cancelReleaseUpdates(stacks: readonly AssembledStack[]): Promise<void> {
   const releaseStacks = stacks.filter(({ layer }) => RELEASE_LAYERS.includes(layer));
-  for (const stack of releaseStacks) await cancelUpdate(context, stack);
+  for (const stack of releaseStacks) await cancelUpdate(stack);
 }

@@ -84,11 +84,11 @@ export async function waitForRefreshes(context: Context, stack: StackLocation): 
 }
 
 /** Cancels the stack's update and its instance refreshes. Does nothing unless the stack is being updated. */
-export async function cancelUpdate(context: Context, stack: StackLocation): Promise<void> {
+export async function cancelUpdate(stack: StackLocation): Promise<void> {
   const { name, region } = stack;
   // The update's instance refreshes are listed first. After the cancellation, CloudFormation starts new ones to roll
   // back, and those must not be canceled.
-  const refreshes = await readActiveRefreshes(context, stack);
+  const refreshes = await readActiveRefreshes(stack);
   try {
     await withCloudFormation(region, (client) => client.cancelUpdateStack({ StackName: name }, timeoutOptions()));
   } catch (error) {
@@ -97,7 +97,7 @@ export async function cancelUpdate(context: Context, stack: StackLocation): Prom
     throw error;
   }
   // CloudFormation may keep waiting for a refresh. If it cannot be canceled, the rollback only takes longer.
-  await Promise.allSettled(refreshes.map((refresh) => cancelRefresh(context, region, refresh)));
+  await Promise.allSettled(refreshes.map((refresh) => cancelRefresh(region, refresh)));
 }
 
 /** Returns the names of the stack's Auto Scaling groups, without those that are not yet created. */
@@ -106,10 +106,10 @@ async function readGroupNames(stack: StackLocation): Promise<readonly string[]> 
   return groups.flatMap(({ PhysicalResourceId }) => PhysicalResourceId || []);
 }
 
-async function readActiveRefreshes(context: Context, stack: StackLocation): Promise<readonly InstanceRefresh[]> {
+async function readActiveRefreshes(stack: StackLocation): Promise<readonly InstanceRefresh[]> {
   const refreshes: InstanceRefresh[] = [];
   for (const group of await readGroupNames(stack)) {
-    const refresh = await readActiveRefresh(context, stack.region, group);
+    const refresh = await readActiveRefresh(stack.region, group);
     if (refresh !== undefined) refreshes.push(refresh);
   }
   return refreshes;
@@ -122,7 +122,7 @@ export async function cancelIfStalled(context: Context, stack: StackLocation): P
   const reason = await findStall(context, stack, description.LastUpdatedTime);
   if (reason === undefined) return;
   context.reporter.log(`canceling the update of ${stack.name}, because ${reason}`);
-  await cancelUpdate(context, stack);
+  await cancelUpdate(stack);
 }
 
 /**
@@ -133,7 +133,7 @@ export async function cancelIfStalled(context: Context, stack: StackLocation): P
 async function findStall(context: Context, stack: StackLocation, startedAt?: Date): Promise<string | undefined> {
   const { updateTimeout } = context.options;
   const now = context.services.clock.now();
-  const refreshes = await readActiveRefreshes(context, stack);
+  const refreshes = await readActiveRefreshes(stack);
   const stalled = refreshes.find((refresh) => isStalled(refresh, now));
   if (stalled !== undefined)
     return `no new instance of ${stalled.AutoScalingGroupName} has become healthy for ${STALL_MINUTES} min`;

@@ -8,25 +8,23 @@ import { hasProbe, servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { probeSecretOf } from '../aws/secrets/declared-secrets.ts';
 import { openSecretStore, type SecretStore } from '../aws/secrets/secret-store.ts';
-import { probedRegionsIn } from '../plan/probe-steps.ts';
 import { ownNodesOf } from '../probe/init.ts';
 import { regionalDispatcher } from '../smoke-test/access.ts';
-import { type Check, checkEach, fault, ok, type Result, warning } from './finding.ts';
+import { type Check, checkEach, fault, ok, type Result } from './finding.ts';
 
 export const probeCheck: Check = {
   name: 'probe',
-  async run({ environment, stacks }) {
+  async run({ environment }) {
     if (!hasProbe(environment)) return [];
     using cleanup = new DisposableStack();
     const store = cleanup.adopt(await openSecretStore(), (opened) => opened.close());
     const subject = (region: string) => `probe ${region}`;
-    const examine = async (region: string) =>
-      probedRegionsIn(stacks).includes(region)
-        ? checkAccount(environment, region, store)
-        : warning('the recorded image is older than the probe', `npx picl-idp deploy ${environment.name}`);
     return await checkEach(
       servingRegions(environment).map(({ name }) => name),
-      { subject, find: async (region) => ({ subject: subject(region), ...(await examine(region)) }) },
+      {
+        subject,
+        find: async (region) => ({ subject: subject(region), ...(await checkAccount(environment, region, store)) }),
+      },
     );
   },
 };

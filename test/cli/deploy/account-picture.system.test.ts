@@ -71,7 +71,7 @@ test('an environment that is up to date is smoke-tested, and no other region is 
   expect(result).toEqual({ code: 1, outcome: 'unchanged', cause: expect.stringContaining('us-east-1: sign in') });
 });
 
-test('going back to an older commit needs --allow-older, also with a record of version 0.4.0', async () => {
+test('going back to an older commit needs --allow-older', async () => {
   const older = git(project.root, 'rev-parse', 'HEAD');
   change("signUpAllow: ['example.org']", "signUpAllow: ['example.com']");
   project.commit();
@@ -84,17 +84,6 @@ test('going back to an older commit needs --allow-older, also with a record of v
     next: { version: manifest.version, commit: newer, hasUncommittedChanges: false },
   });
 
-  const credentials = { accessKeyId: String(project.env.AWS_ACCESS_KEY_ID), secretAccessKey: 'x' };
-  const s3 = new S3({ region: 'us-east-1', endpoint: project.env.AWS_ENDPOINT_URL, credentials });
-  const object = { Bucket: 'cdk-piclidp-assets-111111111111-us-east-1', Key: 'picl-idp.deploys/dev.json.gz' };
-  const record = JSON.parse(
-    String(gunzipSync((await (await s3.getObject(object)).Body?.transformToByteArray()) ?? '')),
-  );
-  for (const archive of [record.current, record.previous])
-    Object.assign(archive, { version: undefined, hasUncommittedChanges: undefined });
-  await s3.putObject({ ...object, Body: gzipSync(JSON.stringify(record)) });
-  s3.destroy();
-
   git(project.root, 'checkout', older);
   const refused = await project.deploy(['--yes']);
   expect(refused.result.cause).toMatch(
@@ -103,6 +92,35 @@ test('going back to an older commit needs --allow-older, also with a record of v
   expect(refused).toMatchObject({ writes: LOCK_WRITES, plan: { releases: { deployed: { commit: newer } } } });
   expect((await project.deploy(['--plan', '--allow-older'])).result).toEqual({ code: 0, outcome: 'planned' });
   git(project.root, 'checkout', '-');
+});
+
+test('an old version stops a deploy and a rollback before any change, and an unknown one causes a warning', async () => {
+  const credentials = { accessKeyId: String(project.env.AWS_ACCESS_KEY_ID), secretAccessKey: 'x' };
+  const s3 = new S3({ region: 'us-east-1', endpoint: project.env.AWS_ENDPOINT_URL, credentials });
+  const object = { Bucket: 'cdk-piclidp-assets-111111111111-us-east-1', Key: 'picl-idp.deploys/dev.json.gz' };
+  const record = JSON.parse(
+    String(gunzipSync((await (await s3.getObject(object)).Body?.transformToByteArray()) ?? '')),
+  );
+  // Version 0.10.0 needs this field to accept a release with two storage nodes.
+  expect(record.current.supportsTwoNodes).toBe(true);
+  const store = (changes: object) =>
+    s3.putObject({ ...object, Body: gzipSync(JSON.stringify({ ...record, ...changes })) });
+  const expectRefusal = async (options: readonly string[], cause: RegExp) =>
+    expect(await project.deploy(['--yes', ...options])).toMatchObject({
+      result: { code: 1, outcome: 'refused', cause: expect.stringMatching(cause) },
+      writes: LOCK_WRITES,
+    });
+
+  await store({ current: { ...record.current, version: '0.9.0' } });
+  await expectRefusal(['--allow-irreversible', '--allow-older'], /runs version 0.9.0.*fb0b2c97/);
+  await store({ previous: { ...record.previous, version: '0.9.0' } });
+  await expectRefusal(['--rollback'], /previous release is version 0.9.0.*fb0b2c97/);
+  await store({ current: undefined, previous: undefined });
+  const { result, plan } = await project.deploy(['--plan']);
+  expect(result).toEqual({ code: 0, outcome: 'planned' });
+  expect(plan.warnings).toContainEqual(expect.stringMatching(/No deploy record.*fb0b2c97/));
+  await store({});
+  s3.destroy();
 });
 
 test('a stack that has lost its tags stops a deploy and a rollback', async () => {

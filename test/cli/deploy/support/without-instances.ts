@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runCommandLine } from '../../../../app/cli/command-line.ts';
 import { deployCommand } from '../../../../cli/deploy/command.ts';
+import { OLDEST_VERSION } from '../../../../regions/oldest-version.ts';
 
 const CLOCK_SPEED = 200;
 let skippedMs = 0;
@@ -29,6 +30,7 @@ await runCommandLine('', [
     resolveNs: (name) => askParent('resolveNs', name),
     runCli: (cliArguments) => askParent('runCli', cliArguments.join(' ')),
     readSchema: (_, store) => askParent(store === 'sync' ? 'readSyncSchema' : 'readSchema', store),
+    readNodeVersion: async () => OLDEST_VERSION,
     listRegisteredNodes: () => askParent('listRegisteredNodes', undefined),
     runSmokeTest: (_, region) => askParent('runSmokeTest', region),
     existingUser: {
