@@ -16,7 +16,7 @@ export const securityRejections = [
   outcomeSchema('unverified-account', {}),
   /** The session's password was entered too long ago. */
   outcomeSchema('stale-sign-in', {}),
-  /** The operator has not confirmed yet that no older release runs. */
+  /** `picl-idp cluster migrate` has not enabled account security yet. */
   outcomeSchema('not-enabled', {}),
   outcomeSchema('totp-exists', {}),
   outcomeSchema('no-totp', {}),

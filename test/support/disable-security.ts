@@ -1,4 +1,4 @@
-/** Undoes `cluster enable-account-security` on a real Cassandra cluster. */
+/** Turns account security off on a real Cassandra cluster. */
 
 import { security } from '../../app/storage/cassandra/migrations/0008-security.ts';
 import type { ClusterTarget } from '../../cli/cassandra/cluster/target.ts';

@@ -74,7 +74,7 @@ export function describeFailure(
     'address-taken': 'the new address has another account',
     'not-active': `the change needs a verified account whose password works; use ${refer('reset-link')} first`,
     'not-supported': 'changing the email address is not supported on Cassandra',
-    'not-enabled': 'older releases do not support this; run `picl-idp cluster enable-account-security ENV` first',
+    'not-enabled': 'account security is not enabled on this cluster; run `picl-idp cluster migrate ENV` first',
     unconfirmed: `applied, but not confirmed by ${regionNames}, where the account may still be usable; run the command again once replication has recovered`,
     unreachable: `may not be applied in any region, because there is no response from ${regionNames}; run the command again once the regions are connected`,
   };

@@ -51,8 +51,8 @@ export interface InitializeOptions {
   readonly clock: Clock;
   /** Runs after the migrations and before services are granted permissions. @default - none */
   readonly beforePermissions?: () => Promise<void>;
-  /** Called for a cluster that has never served. If true, it starts with account security on. @default - off */
-  readonly supportsSecurity?: (() => Promise<boolean>) | undefined;
+  /** Whether a cluster that has never served starts with account security on. @default false */
+  readonly enablesSecurity?: boolean;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
@@ -74,7 +74,7 @@ export async function initializeCluster({
   atOnce,
   onProgress,
   beforePermissions,
-  supportsSecurity,
+  enablesSecurity,
   ...deps
 }: InitializeOptions): Promise<readonly string[]> {
   const sessions = createSessions({ contact, logins, open });
@@ -88,8 +88,7 @@ export async function initializeCluster({
       // Granting the missing permissions would end the pause of a move.
       const marker = cassandraMarker(await (await sessions.asOperator()).read(READ_CASSANDRA_MARKER));
       if (marker !== undefined) throw new ClosedForMove(describeMarker(marker));
-      if (supportsSecurity && (await hasNeverServed(stepDeps)) && (await supportsSecurity()))
-        await execute(accountSecurityStep(stepDeps));
+      if (enablesSecurity && (await hasNeverServed(stepDeps))) await execute(accountSecurityStep(stepDeps));
       await permissions.run(onWaiting);
     };
     await execute({ ...permissions, run });

@@ -83,7 +83,6 @@ export function createClusterTarget(
     plan,
     contact,
     otherContacts,
-    supportsSecurity: async () => (await import('./deployed-images.ts')).imagesSupportSecurity(environment),
     login: (role, backupTime) => readLogin(environment, { role, backupTime, lostRegion: options.lostRegion }),
     openHosts: () => openAwsHosts(environment),
     readBackups: () => readBackups(environment, plan),

@@ -51,7 +51,7 @@ export async function initializeAndPrint(
       hosts,
       atOnce,
       beforePermissions,
-      supportsSecurity: () => supportsSecurity(target, output),
+      enablesSecurity: true,
       ownerName: processLabel(),
       open: openCqlSession,
       clock: systemClock,
@@ -72,15 +72,6 @@ function waitForTunnel({ contact }: ClusterTarget, onProgress: (progress: StepPr
     await contact.route?.();
     return undefined;
   });
-}
-
-async function supportsSecurity(target: ClusterTarget, output: Output): Promise<boolean> {
-  const isSupported = await target.supportsSecurity?.();
-  if (isSupported === false)
-    output.error(
-      'account security was not enabled: the deployed images are too old, or cannot be identified (see docs/operations/account-security.md)',
-    );
-  return isSupported === true;
 }
 
 function toJsonSummary(plan: ClusterPlan) {

@@ -1,4 +1,4 @@
-/** Runs `picl-idp cluster migrate`, which applies pending Cassandra schema migrations. */
+/** Runs `picl-idp cluster migrate`, which applies pending Cassandra schema migrations and enables account security. */
 
 import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { migrationText } from '../../../app/cassandra/admin/steps/schema.ts';
@@ -7,6 +7,7 @@ import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condi
 import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import type { Output } from '../../../app/platform/terminal/output.ts';
 import { listPendingMigrations, migrateCassandra } from '../../../app/storage/cassandra/migrate.ts';
+import { enableSecurity, isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
 import { processLabel } from '../../project/this-process.ts';
 import { findNodesWithoutHeartbeat } from './alive.ts';
 import { assertSingleMajorVersion } from './major-version.ts';
@@ -47,7 +48,8 @@ async function migrate(
   const { plan, contact, login } = target;
   const session = await openCqlSession(contact, await login('operator'));
   try {
-    if (dryRun) return await listPendingMigrations(session);
+    const securitySteps = (await isSecurityEnabled(session)) ? [] : ['enable-account-security'];
+    if (dryRun) return [...(await listPendingMigrations(session)), ...securitySteps];
     // A migration waits for schema agreement on every node, so it would stall halfway if a node were down.
     const downNodes = await findNodesWithoutHeartbeat(session, { nodes: plan.nodes, clock: systemClock });
     if (downNodes.length > 0) {
@@ -63,12 +65,14 @@ async function migrate(
       versions.flat().flatMap(({ release_version: version }) => (typeof version === 'string' ? version : [])),
     );
     await requireSchemaAgreement(session, { target, clock: systemClock, onWaiting: onProgress });
-    return await migrateCassandra(session, {
+    const migrations = await migrateCassandra(session, {
       nodes: plan.nodes.map(({ address }) => address),
       ...systemClock,
       ownerName: processLabel(),
       onProgress: (progress) => onProgress(migrationText(progress)),
     });
+    if (securitySteps.length > 0) await enableSecurity(session);
+    return [...migrations, ...securitySteps];
   } finally {
     await session.close();
   }

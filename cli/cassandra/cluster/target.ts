@@ -31,8 +31,6 @@ export interface ClusterTarget {
    * fallback, if the secret's version history has them.
    */
   login(role: CassandraRole, at?: number): Promise<CassandraLogin>;
-  /** Whether the deployed services support account security. Absent if the target does not know its services. */
-  readonly supportsSecurity?: () => Promise<boolean>;
   openHosts(): ClusterHosts;
   readBackups(): Promise<Backups>;
   /**

@@ -108,7 +108,6 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
   const sqlite = sqliteStore();
   const before = await asDbwriter(sqlite, (store) => fill(store).then(() => observe(store)));
   const session = cleanup.adopt(lazySession(target), ({ close }) => close());
-  // Unlike a cluster on AWS, a box starts with account security enabled.
   await disableSecurity(target);
   expect(await isSecurityEnabled(session)).toBe(false);
   await move(sqlite, cassandra);
@@ -131,7 +130,7 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
   await expect(checkSchema(session)).rejects.toThrow(`the accounts were moved to ${sqlite.file}`);
 }, 1_800_000);
 
-test('init enables account security only on a new cluster with images that support it, and rejects an incomplete schema', async () => {
+test('init enables account security only on a new cluster, and rejects an incomplete schema', async () => {
   await using cleanup = new AsyncDisposableStack();
   const { target } = await startCluster(cleanup);
   const { plan, contact } = target;
@@ -140,13 +139,13 @@ test('init enables account security only on a new cluster with images that suppo
   const hosts = cleanup.adopt(target.openHosts(), (opened) => opened.close());
   // Only the route leads to the node, as with a tunnel.
   const routed = { ...contact, port: 0, route: async () => contact };
-  const init = async (supportsSecurity: () => Promise<boolean>) => {
+  const init = async () => {
     await initializeCluster({
       plan,
       contact: routed,
       logins,
       hosts,
-      supportsSecurity,
+      enablesSecurity: true,
       atOnce: 1,
       ownerName: 'test',
       open: openCqlSession,
@@ -156,25 +155,22 @@ test('init enables account security only on a new cluster with images that suppo
     return isSecurityEnabled(session);
   };
   await disableSecurity(target);
-  expect(await init(async () => true)).toBe(false);
+  expect(await init()).toBe(false);
   // Without permissions and accounts, the cluster is as it was before its first init finished.
   await revokePermissions(session, logins);
-  expect(await init(async () => false)).toBe(false);
-  await revokePermissions(session, logins);
-  await expect(init(() => Promise.reject(new Error('interrupted')))).rejects.toThrow('interrupted');
-  expect(await init(async () => true)).toBe(true);
+  expect(await init()).toBe(true);
   // A restore also revokes the permissions.
   await disableSecurity(target);
   await session.write('INSERT INTO picl_claims.accounts (normalized_email) VALUES (?)', ['ana@example.org']);
   await revokePermissions(session, logins);
-  expect(await init(async () => true)).toBe(false);
+  expect(await init()).toBe(false);
 
   const operator = cleanup.adopt(await openCqlSession(contact, logins.operator), (opened) => opened.close());
   await operator.change('ALTER TABLE picl_claims.accounts DROP sealed_security');
   await operator.change('DROP TABLE picl.devices');
   const gaps = 'is incomplete: it lacks column picl_claims.accounts.sealed_security, table picl.devices:';
   await expect(checkSchema(operator)).rejects.toThrow(gaps);
-  await expect(init(async () => true)).rejects.toThrow(gaps);
+  await expect(init()).rejects.toThrow(gaps);
   await operator.change('DROP TABLE picl_claims.schema_migrations');
   await expect(listPendingMigrations(operator)).rejects.toThrow('it lacks its migration history');
 }, 1_800_000);

@@ -13,7 +13,7 @@ import type { CommandContext } from './context.ts';
 import { withNotices } from './queue-mail.ts';
 import { retryOnConflict, securityEvent, updateSecurity } from './security-record.ts';
 
-/** `not-enabled`: the operator has not run `picl-idp cluster enable-account-security` yet. */
+/** `not-enabled`: the operator has not run `picl-idp cluster migrate` yet. */
 type ActionOutcome = 'changed' | 'unchanged' | 'unknown-account' | 'not-enabled';
 
 /** Blocks sign-in and password reset, revokes all credentials, and emails the user. */

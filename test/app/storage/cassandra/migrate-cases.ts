@@ -68,11 +68,11 @@ export function migrateCases(getCluster: () => TestCluster): void {
       async () => {
         expect(await isSecurityEnabled(session)).toBe(false);
         await checkSchema(session, MIGRATIONS.slice(0, 6));
-        const enable = (option: string) =>
-          piclIdp(['cluster', 'enable-account-security', '--ring', getCluster().file, option]);
-        expect((await enable('--dry-run')).code).toBe(0);
+        const run = (command: string, option: string) =>
+          piclIdp(['cluster', command, '--ring', getCluster().file, option]);
+        expect((await run('migrate', '--dry-run')).stdout).toContain('would run enable-account-security');
         expect(await isSecurityEnabled(session)).toBe(false);
-        expect((await enable('--yes')).stdout).toContain('account security is enabled');
+        expect((await run('enable-account-security', '--yes')).stdout).toContain('ran enable-account-security');
         await eventually(async () => expect(await isSecurityEnabled(session)).toBe(true));
         await enableSecurity(other);
         await expect(checkSchema(session, MIGRATIONS.slice(0, 6))).rejects.toThrow('it has 0008-security');
