@@ -104,10 +104,7 @@ function insertStorages({ file, extract, targets, revocation }: Insertion): void
   });
 }
 
-/**
- * Installs the storage service's own triggers, so that the replaced passwords enter the history as after a device's wipe.
- * Without them, the next start would take these writes for those of an older release, and erase the user's history.
- */
+/** Installs the storage service's own triggers, so that the replaced passwords enter the history as after a device's wipe. */
 function resumeHistory(database: DatabaseSync): void {
   const days = database.prepare('SELECT days FROM passwordHistorySettings WHERE recordingSince IS NOT NULL').get();
   startRecording(database, days && Number(days['days']), { now: () => toSyncTime(Date.now()), readUptime });

@@ -11,7 +11,6 @@ import {
   INSERT_VERSION,
   KEYS_BYTES_MAX,
   PASSWORD_HISTORY_TABLES,
-  ROLLBACK_TRIGGERS,
 } from '../../../services/syncstorage/sqlite/password-history/schema.ts';
 import { type ReadOptions, readColumn, readWithLog } from '../contents/inspect-database.ts';
 import { TaskEnded } from '../tasks/run-task.ts';
@@ -25,8 +24,7 @@ interface CarryOptions {
 }
 
 /**
- * Copies histories, settings and off switches from the attached database `present`. Call it after `ERASE_ALL_HISTORIES`,
- * and after all other changes, which the rollback triggers would take for those of an older release.
+ * Copies histories, settings and off switches from the attached database `present`. Call it after `ERASE_ALL_HISTORIES`.
  */
 export function carryHistories(database: DatabaseSync, { uids, isFolderNewer, now }: CarryOptions): void {
   database.prepare(COPY_SWITCHES).run(Number(isFolderNewer));
@@ -35,7 +33,7 @@ export function carryHistories(database: DatabaseSync, { uids, isFolderNewer, no
   database.prepare(COPY_HISTORIES).run(JSON.stringify(uids));
   database.exec(COPY_VERSIONS);
   database.prepare(ADD_REPLACED_KEYS).run(now);
-  database.exec(`${COUNT_BYTES}; ${ROLLBACK_TRIGGERS}`);
+  database.exec(COUNT_BYTES);
 }
 
 const COPY_SWITCHES = `INSERT INTO main.passwordHistoryAccounts SELECT * FROM present.passwordHistoryAccounts WHERE true

@@ -1,6 +1,6 @@
 /**
- * Records the password history with temporary triggers, which see every write path. They end with the connection, so an
- * older release or a restore never copies a record.
+ * Records the password history with temporary triggers, which see every write path. They end with the connection, so a
+ * restore never copies a record.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
@@ -14,10 +14,10 @@ import {
   DATE_GUARDS,
   DROP_ALL_DATES,
   DROP_DATE_GUARDS,
+  DROP_GAP_TRIGGERS,
   ERASE_ALL_HISTORIES,
   INSERT_VERSION,
   KEYS_BYTES_MAX,
-  ROLLBACK_TRIGGERS,
 } from './schema.ts';
 
 /** Whether the collection's records can become versions. */
@@ -59,7 +59,7 @@ export function startRecording(
     else {
       database.exec(DROP_DATE_GUARDS);
       database.prepare(SAVE_SETTINGS).run(days, clocks.now());
-      database.exec(`${DATE_GUARDS}; ${ROLLBACK_TRIGGERS}`);
+      database.exec(DATE_GUARDS);
     }
     const settings = readSettings() as HistorySettings;
     return { ...settings, clock: startExpiryClock(database, settings.days, clocks) };
@@ -77,14 +77,15 @@ export function startRecording(
 const SAVE_SETTINGS = `INSERT INTO passwordHistorySettings VALUES (1, ?1, ?2)
   ON CONFLICT (id) DO UPDATE SET days = ?1, recordingSince = ifnull(recordingSince, ?2)`;
 
-/** Catches up with an older release (see `ROLLBACK_TRIGGERS`), whose cleaner may also have removed wiped records. */
+/** Catches up with a release that had no history, whose cleaner may also have removed wiped records. */
 const CLOSE_GAPS = `
   UPDATE passwordHistories SET uid = NULL WHERE uid IN (SELECT uid FROM passwordHistoryGaps WHERE mustErase);
   UPDATE passwordHistorySettings SET recordingSince = NULL WHERE EXISTS (SELECT 1 FROM passwordHistoryGaps)
     OR EXISTS (SELECT 1 FROM passwordHistoryWipes WHERE number NOT IN (SELECT number FROM deletedCollections));
   DELETE FROM passwordHistoryWipes WHERE number NOT IN (SELECT number FROM deletedCollections)
     OR history IN (SELECT number FROM passwordHistories WHERE uid IS NULL);
-  DELETE FROM passwordHistoryGaps`;
+  DELETE FROM passwordHistoryGaps;
+  ${DROP_GAP_TRIGGERS}`;
 
 /** @param source a table or view that has the columns of `passwordHistoryWipes` */
 const insertVersion = (source: string) =>
@@ -96,7 +97,6 @@ const insertVersion = (source: string) =>
 
 /** Needed as long as versions exist, even if no new ones are recorded. */
 const UPKEEP_TRIGGERS = `
-  CREATE TEMP TRIGGER ignoreOwnWrites BEFORE INSERT ON main.passwordHistoryGaps BEGIN SELECT RAISE(IGNORE); END;
   CREATE TEMP TRIGGER countVersionAdded AFTER INSERT ON main.passwordVersions WHEN NOT new.isKeys BEGIN
     UPDATE passwordHistories SET bytes = bytes + new.bytes WHERE number = new.history;
   END;

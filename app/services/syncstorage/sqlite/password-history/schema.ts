@@ -1,4 +1,4 @@
-/** The tables of the password history, and the triggers that note what an older release does to the file. */
+/** The tables of the password history. */
 
 /**
  * Not a migration, so that older releases still open the file. Times are in hundredths of a second since the epoch.
@@ -12,6 +12,7 @@
  * - `passwordDates` is keyed by owner too. `refilledAt` is the timestamp of the last refill that could use the date.
  * - `passwordHistorySettings` has a row once the history has been on. `recordingSince` is NULL while it is off.
  * - `passwordHistoryClock` has the last reading of the clock in `expiry-clock.ts`. An outdated one only delays expiry.
+ * - `passwordHistoryGaps` lists the uids that a release without a history has changed. `mustErase` marks a deletion.
  */
 export const PASSWORD_HISTORY_TABLES = `
   CREATE TABLE IF NOT EXISTS passwordHistories (
@@ -53,24 +54,11 @@ export const KEYS_BYTES_MAX = 8192;
 export const INSERT_VERSION =
   'INSERT INTO passwordVersions (history, isKeys, id, modified, replacedAt, savedAt, bytes, payload)';
 
-const noteGap = (mustErase: string) =>
-  `INSERT INTO passwordHistoryGaps VALUES (old.uid, ${mustErase})
-   ON CONFLICT (uid) DO UPDATE SET mustErase = max(mustErase, excluded.mustErase)`;
-
-/**
- * After a rollback, the older release neither records nor erases. These permanent triggers copy no record: they note in
- * `passwordHistoryGaps` whose history it may have had to erase, and the next start of this release does that.
- *
- * - Deleting Sync data or an account deletes collections. If the user has none, it only advances their timestamp.
- * - A restore deletes collections, or advances the timestamp of `crypto`. So do new keys, which lose the earlier ones.
- * - An upload to `passwords` only leaves the history incomplete.
- */
-export const ROLLBACK_TRIGGERS = `
-  CREATE TRIGGER IF NOT EXISTS noteDeletedCollection AFTER DELETE ON collections BEGIN ${noteGap('1')}; END;
-  CREATE TRIGGER IF NOT EXISTS noteEmptyStorage AFTER UPDATE ON users
-  WHEN NOT EXISTS (SELECT 1 FROM collections WHERE uid = old.uid) BEGIN ${noteGap('1')}; END;
-  CREATE TRIGGER IF NOT EXISTS noteChangedCollection AFTER UPDATE OF modified ON collections
-  WHEN old.name IN ('passwords', 'crypto') BEGIN ${noteGap("old.name = 'crypto'")}; END`;
+/** Version 0.10.0 creates these permanent triggers at each start. They would note this release's writes as gaps. */
+export const DROP_GAP_TRIGGERS = `
+  DROP TRIGGER IF EXISTS main.noteDeletedCollection;
+  DROP TRIGGER IF EXISTS main.noteEmptyStorage;
+  DROP TRIGGER IF EXISTS main.noteChangedCollection`;
 
 /** Drops the dates (see dates.ts) of the owner that is bound to it. */
 export const DROP_OWNER_DATES = 'DELETE FROM main.passwordDates WHERE owner = ?';
@@ -92,9 +80,7 @@ export const DROP_DATE_GUARDS = `
  * this also works on a file of 0.10.0, which lacks their table.
  */
 export const ERASE_ALL_HISTORIES = `
-  DROP TRIGGER IF EXISTS main.noteDeletedCollection;
-  DROP TRIGGER IF EXISTS main.noteEmptyStorage;
-  DROP TRIGGER IF EXISTS main.noteChangedCollection;
+  ${DROP_GAP_TRIGGERS};
   DELETE FROM main.passwordVersions;
   DELETE FROM main.passwordHistoryWipes;
   DELETE FROM main.passwordHistories;

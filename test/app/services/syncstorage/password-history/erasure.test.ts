@@ -225,18 +225,15 @@ describe('a start', () => {
     expect(await storedAfterCleanup(service)).toEqual([]);
   });
 
-  const touch = (name: string) => `UPDATE collections SET modified = modified + 1 WHERE uid = 7 AND name = '${name}'`;
-
   test.each([
-    ['changed a login', touch('passwords'), ['of Ben', 'old', 'old keys']],
-    ['changed the keys, and then a login', `${touch('crypto')}; ${touch('passwords')}`, ['of Ben']],
-    ['deleted the collections', 'DELETE FROM collections WHERE uid = 7', ['of Ben']],
+    ['changed a login', 0, ['of Ben', 'old', 'old keys']],
+    ['deleted the collections or changed the keys', 1, ['of Ben']],
   ])(
     'after a release without the history has %s reports the gap, and erases what may be unwanted',
-    async (_name, sql, kept) => {
+    async (_name, mustErase, kept) => {
       {
         using earlierRelease = new DatabaseSync(join(folder.path, 'records.sqlite'));
-        earlierRelease.exec(sql);
+        earlierRelease.prepare('INSERT INTO passwordHistoryGaps VALUES (7, ?)').run(mustErase);
       }
       await restart(30);
       expect(await storedAfterCleanup(service)).toEqual(kept);
