@@ -120,7 +120,7 @@ test.each(releasesWith('box.tar.gz'))('a box of %s passes the smoke test', async
 
 describe.each([
   ['the current sources', currentRelease, [...LOCKOUTS, ...OTHER_DEFECTS]],
-  ['0fb4384', () => keptRelease('0fb4384'), [...LOCKOUTS]],
+  ['fb0b2c9', () => keptRelease('fb0b2c9'), [...LOCKOUTS]],
 ] as const)('a box of %s', (_, findRelease, badReleases) => {
   // The deploys share a data folder, so that each meets the account and the rate limits that the earlier ones have left.
   const dataFolder = join(tempDir(memoryTmpdir()), 'data');

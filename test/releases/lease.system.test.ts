@@ -1,4 +1,4 @@
-/** The storage services of 0.7.0, which knows no leases, and of later releases share their databases with the current one. */
+/** The storage service of 0.10.0 shares its databases with the current one. */
 
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
@@ -15,16 +15,16 @@ const UNFINISHED = { body: { payload: '{"syncID":"a","storageVersion":5}' } };
 const FINISHED = { body: { payload: '{"syncID":"a","storageVersion":5,"engines":{"passwords":{}}}' } };
 const { settings, sql } = useMysqlRecords();
 
-function releasedProgram(commit: string): string {
+function releasedProgram(): string {
   const folder = tempDir();
-  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf(commit, archive), folder);
+  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('fb0b2c9', archive), folder);
   return join(folder, 'syncstorage.js');
 }
 
 const holderOn = (service: StorageProcess) => service.user(1, { salt: 'holder' });
 const readAsOther = async (service: StorageProcess) => (await service.user(1)('GET', META)).status;
 
-test('on SQLite, a lease survives a crash, and 0.7.0 finishes the sync after a rollback', async () => {
+test('on SQLite, a lease survives a crash, and 0.10.0 finishes the sync after a rollback', async () => {
   await using cleanup = new AsyncDisposableStack();
   const current = cleanup.adopt(await startStorageProcess(), async ({ stop }) => void (await stop()));
   await holderOn(current)('PUT', META, UNFINISHED);
@@ -33,24 +33,24 @@ test('on SQLite, a lease survives a crash, and 0.7.0 finishes the sync after a r
   expect(await readAsOther(current)).toBe(503);
   await current.kill();
 
-  const released = await startStorageProcess({ SYNCSTORAGE_SQLITE_FILE: current.file }, releasedProgram('0fb4384'));
+  const released = await startStorageProcess({ SYNCSTORAGE_SQLITE_FILE: current.file }, releasedProgram());
   const finished = await holderOn(released)('PUT', META, FINISHED).finally(released.stop);
   expect(finished.status).toBe(200);
   await current.start();
   expect(await readAsOther(current)).toBe(200);
 });
 
-async function startBothOnMysql(cleanup: AsyncDisposableStack, commit: string) {
+async function startBothOnMysql(cleanup: AsyncDisposableStack) {
   const { MYSQL_URL, MYSQL_ROLE_SECRET } = settings();
   const environment = { SYNCSTORAGE_MYSQL_URL: MYSQL_URL, SYNCSTORAGE_MYSQL_ROLE_SECRET: MYSQL_ROLE_SECRET };
   const start = async (program?: string) =>
     cleanup.adopt(await startStorageProcess(environment, program), async ({ stop }) => void (await stop()));
-  return { current: await start(), released: await start(releasedProgram(commit)) };
+  return { current: await start(), released: await start(releasedProgram()) };
 }
 
-test("on MySQL, 0.8.0 and this release obey each other's leases and takeovers", async () => {
+test("on MySQL, 0.10.0 and this release obey each other's leases and takeovers", async () => {
   await using cleanup = new AsyncDisposableStack();
-  const { current, released } = await startBothOnMysql(cleanup, '63506fa');
+  const { current, released } = await startBothOnMysql(cleanup);
   for (const [uid, one, other] of [
     [2, current, released],
     [3, released, current],
@@ -73,7 +73,7 @@ test("on MySQL, 0.8.0 and this release obey each other's leases and takeovers", 
 
 test("on MySQL, 0.10.0 renews a lease that names a session, and this release ends 0.10.0's leases after 50 s", async () => {
   await using cleanup = new AsyncDisposableStack();
-  const { current, released } = await startBothOnMysql(cleanup, 'fb0b2c9');
+  const { current, released } = await startBothOnMysql(cleanup);
   const statuses = [];
   for (const [uid, starter] of [
     [4, current],
@@ -90,16 +90,4 @@ test("on MySQL, 0.10.0 renews a lease that names a session, and this release end
       statuses.push((await reader.user(uid, { sid: 'b'.repeat(64) })('GET', META)).status);
   }
   expect(statuses).toEqual([503, 404, 404, 404]);
-});
-
-test('on MySQL, 0.7.0 and this release serve one first sync', async () => {
-  await using cleanup = new AsyncDisposableStack();
-  const { current, released } = await startBothOnMysql(cleanup, '0fb4384');
-  await holderOn(current)('PUT', META, UNFINISHED);
-  expect((await holderOn(released)('PUT', '/storage/passwords/a', { body: { payload: 'a' } })).status).toBe(200);
-  expect(await readAsOther(current)).toBe(503);
-  expect((await holderOn(released)('PUT', META, FINISHED)).status).toBe(200);
-  expect(await readAsOther(current)).toBe(200);
-  expect((await current.user(1)('GET', '/storage/passwords')).json).toEqual(['a']);
-  for (const service of [current, released]) expect((await fetch(`${service.url()}/__heartbeat__`)).status).toBe(200);
 });

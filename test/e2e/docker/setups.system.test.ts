@@ -122,15 +122,13 @@ test('the Compose files need a domain and pass on .env, and compose.yaml has IPv
     expect(server.command.at(-1)).toBe(`--options=${OPTIONS}`);
   }
 
-  // An IMAGE before 0.6.0 needs the ports 9002 and 8000.
   const adapted = await inClone('docker compose run --rm caddy caddy adapt --config /etc/caddy/Caddyfile');
   const route = (dial: string) => ({
     handle: [{ upstreams: [{ dial }], trusted_proxies: ['192.0.2.0/24', '::1/128'] }],
   });
   expect(JSON.parse(adapted).apps.http.servers.srv0.routes[0].handle[0].routes).toMatchObject([
     { handle: [{ response: { delete: ['Server'] } }, { response: { delete: ['Via'] } }] },
-    { match: [{ path: ['/1.0/*'] }], ...route('picl-idp:9002') },
-    { match: [{ path: ['/1.5/*'] }], ...route('picl-idp:8000') },
+    { match: [{ path: ['/1.5/*'] }], ...route('picl-idp:9000') },
     route('picl-idp:9000'),
   ]);
   expect(await host.run("docker network inspect --format '{{.EnableIPv6}}' picl-idp_default")).toBe('true');

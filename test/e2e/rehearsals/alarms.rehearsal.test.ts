@@ -1,5 +1,5 @@
 /**
- * Boots mysqltest with version 0.9.0, upgrades it, causes the failures that must page, and rolls it back. The alarms
+ * Boots mysqltest with the oldest supported version, upgrades it, causes the failures that must page, and rolls it back. The alarms
  * are evaluated on what the instances publish. The tests run in order, and need the history up to that version.
  */
 
@@ -7,6 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import { OLDEST_VERSION_COMMIT } from '../../../regions/oldest-version.ts';
 import { eventually } from '../../../tools/waiting.ts';
 import type { Span } from '../../support/alarms/evaluator.ts';
 import { sourcesOf } from '../../support/docker/guides.ts';
@@ -20,8 +21,7 @@ import { signUpTestUser, withUserTraffic } from './two-regions/traffic.ts';
 
 jest.setTimeout(2 * START_TIMEOUT_MS);
 
-const OLD_RELEASE = '70773e16';
-const NEW_ALARMS = /Probe|Email cannot|not delivered|Logs have stopped|Log certificate/;
+const NEW_ALARMS = /Probe/;
 const PROBE_CALL =
   /^tokenserver-\S+: (secretsmanager:GetSecretValue, .*\/probe\/|autoscaling:DescribeAutoScaling|monitoring:PutMetricData)/;
 
@@ -30,7 +30,9 @@ let rehearsal: TestRehearsal;
 let recorder: Recorder;
 
 function synthesizeOldRelease(): string {
-  const oldSources = sourcesOf(OLD_RELEASE);
+  const oldSources = sourcesOf(OLDEST_VERSION_COMMIT);
+  const file = join(oldSources, 'regions/mysqltest.ts');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('probe: true,', ''));
   symlinkSync(resolve('node_modules'), join(oldSources, 'node_modules'));
   execFileSync(process.execPath, ['cli/picl-idp.ts', 'synth'], { cwd: oldSources, stdio: 'pipe' });
   return join(oldSources, 'cdk.out');
@@ -66,7 +68,7 @@ async function firedDuringDeploy(options: readonly string[], idle?: Span) {
 test('the upgrade, a rolling deploy that also turns on the probe, adds alarms and fires none', async () => {
   expect(await listNewAlarms()).toEqual([]);
   expect(await firedDuringDeploy([])).toEqual({});
-  expect(await listNewAlarms()).toHaveLength(19);
+  expect(await listNewAlarms()).toHaveLength(2);
 });
 
 const idle = causeCases(

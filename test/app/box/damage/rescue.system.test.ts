@@ -32,8 +32,8 @@ beforeEach(async () => {
 });
 afterEach(() => stop());
 
-async function start(parameters: readonly string[] = [], release = {}): Promise<void> {
-  box = await startBox({ ...release, dataFolder: folder, parameters: [...portOptions, ...parameters] });
+async function start(parameters: readonly string[] = []): Promise<void> {
+  box = await startBox({ dataFolder: folder, parameters: [...portOptions, ...parameters] });
 }
 const stop = async () => void (await box.stop({ keepData: true }));
 const findCopies = () => readdirSync(folder).filter((name) => name.includes('.rescued-'));
@@ -46,14 +46,14 @@ async function storageToken() {
 }
 
 /** Leaves a stopped box with the tab `new`, and an older state of its folder with the tab `old`. */
-async function prepareData(release = {}): Promise<void> {
-  await start([], release);
+async function prepareData(): Promise<void> {
+  await start();
   const account = { email: 'ana@example.org', password: 'a password', preVerified: true };
   ({ sessionToken } = await createAccountsClient({ url: box.accountsUrl }).createAccount(account));
   expect(await uploadTab(await storageToken(), 'tab', 'old')).toBe(200);
   await stop();
   cpSync(folder, join(root, 'older'), { recursive: true });
-  await start([], release);
+  await start();
   expect(await uploadTab(await storageToken(), 'tab', 'new')).toBe(200);
   await stop();
 }
@@ -198,16 +198,8 @@ test('on a terminal, nothing changes without a yes', async () => {
 });
 
 test('a copy that 0.7.0 has saved causes only a warning, and can be restored', async () => {
-  const programs = tempDir();
-  for (const archive of ['services.tar.gz', 'box.tar.gz']) unpack(fileOf('0fb4384', archive), programs);
-  const released = { command: [process.execPath, join(programs, 'picl-idp.js'), 'start'] as const };
-  await prepareData(released);
-  await start([], released);
-  for (const name of ['records.sqlite-wal', 'records.sqlite-shm']) rmSync(join(folder, name));
-  replaceByOlder('records.sqlite');
-  await untilLogged('A complete copy is saved');
-  await stop();
-
+  unpack(fileOf('0fb4384', 'rescued/data.tar.gz'), root);
+  ({ sessionToken } = JSON.parse(readFileSync(fileOf('0fb4384', 'rescued/expected.json'), 'utf8')));
   await start();
   const [, command = ''] = /rescued copy from an earlier release.*?`(.*?)` to use it/.exec(box.logs()) ?? [];
   expect(await downloadTab(await storageToken(), 'tab')).toBe('old');
