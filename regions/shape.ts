@@ -177,7 +177,7 @@ export const twoRegions = z.strictObject({
   endpointZones: z.enum(['one', 'two', 'all'], { error: 'one, two or all' }),
   /**
    * How long the public load balancers keep an idle connection. Firefox keeps one for 170 seconds, so 175 avoids about half
-   * of its TLS handshakes. Above 60, the images must be of version 0.5.0 or later, which `picl-idp deploy` ensures.
+   * of its TLS handshakes.
    * @default 60
    */
   idleTimeoutSeconds: integerBetween(60, 175).optional(),

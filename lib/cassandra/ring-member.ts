@@ -50,7 +50,6 @@ export interface RingMemberProps {
 export class RingMember extends Construct {
   readonly name: string;
   readonly groupName: string;
-  readonly volumeId: string;
 
   constructor(scope: Construct, id: string, props: RingMemberProps) {
     super(scope, id);
@@ -101,6 +100,5 @@ export class RingMember extends Construct {
     });
     this.name = node.name;
     this.groupName = instance.groupName;
-    this.volumeId = instance.volumeId;
   }
 }

@@ -117,11 +117,6 @@ export class Balancer extends Construct {
     this.targetGroupFullName = targetGroup.attrTargetGroupFullName;
   }
 
-  /** Makes CloudFormation create or update the load balancer only after the resource. */
-  updateAfter(resource: CfnResource): void {
-    (this.node.findChild('Balancer') as CfnLoadBalancer).addResourceDependency(resource);
-  }
-
   /** Serves another name with an RSA certificate of its own. Adding the name to the default one would replace that. */
   addDomainName(id: string, name: string, publicZoneId: string): { certificateArn: string; attachment: CfnResource } {
     const certificateArn = this.addCertificate(`${id}Certificate`, { publicZoneId, domainNames: [name] });

@@ -51,9 +51,6 @@ export class DataStack extends RegionStack {
       logs: logsStack?.routers.balancerGroup ?? { cidr: kindCidr(primaryRegion(environment), 'logRouter') },
       imageOf: (ringNode) => ringImage(images, { environment, ringNode }),
     });
-    // Keep exporting the volume IDs. A monitoring stack that was deployed by an earlier release imports them, and
-    // CloudFormation cannot remove an export that is in use.
-    for (const { volumeId } of this.ring.members) this.exportValue(volumeId);
   }
 
   /** @throws RangeError if the environment has only MySQL. */

@@ -41,10 +41,7 @@ export class LogsStack extends RegionStack {
       daysKept: search.daysKept,
       archiveName: archive?.bucketName,
     });
-    // Always export the load balancer and target group names. Deployed alarms may import them even if the current
-    // templates do not, and CloudFormation cannot remove an export that is in use.
-    const { balancer, machines: routers } = this.routers;
-    for (const name of [balancer.fullName, ...balancer.targetGroupFullNames]) this.exportValue(name);
+    const routers = this.routers.machines;
     if (primaryLogs === undefined) {
       const domain = new SearchDomain(this, 'Search', { environment, region, network, size: search, routers });
       this.searchEndpoint = domain.endpoint;

@@ -83,7 +83,6 @@ class ReleaseStack extends BaseStack {
       env: { account, region },
       terminationProtection: true,
     });
-    // Before 0.5.0, the subnet filled its VPC and could not be replaced. These ids create a new, stateless VPC instead.
     const { vpcId, subnetId } = new BakeNetwork(this, 'BakeNetwork', { zoneId });
     const { securityGroupId } = new BakeAccess(this, 'BakeAccess', { vpcId });
     const { sharedWith } = images.service;

@@ -23,17 +23,6 @@ const roleOf = (id: string) => id.replace(/Balancer.*/, '');
 test('they break no rule of AWS', () =>
   expect(explainViolations(stacks, { skipped: [], deployed: [] })).toBeUndefined());
 
-test('a public load balancer gets its longer idle timeout only after its instances are replaced', () => {
-  const longer = inFirstRegion('AWS::ElasticLoadBalancingV2::LoadBalancer').filter(({ resource }) =>
-    JSON.stringify(resource).includes('"idle_timeout.timeout_seconds","Value":"175"'),
-  );
-  expect(longer.map(({ id }) => roleOf(id)).sort()).toEqual(['Syncstorage', 'Tokenserver', 'Webhead']);
-  for (const { id, stack, resource } of longer) {
-    const groups = resourcesOf([stack], 'AWS::AutoScaling::AutoScalingGroup');
-    expect(resource.DependsOn).toContain(groups.find((group) => group.id.startsWith(roleOf(id)))?.id);
-  }
-});
-
 test('ECDSA certificates are added to the RSA ones, which the health checks keep getting', () => {
   const algorithms = inFirstRegion('AWS::CertificateManager::Certificate')
     .filter(({ id }) => /^(Webhead|Keysigner)/.test(id))

@@ -246,17 +246,6 @@ test('the stalled-volume alarm watches the Auto Scaling group, so it follows a r
   }
 });
 
-test('data stacks still export the volume ids that deployed monitoring stacks import', () => {
-  const volumes = resourcesOf(sharedStacks(), 'AWS::EC2::Volume').filter(({ stack }) => stack.layer === 'data');
-  expect(volumes).not.toEqual([]);
-  for (const { stack, id } of volumes) {
-    expect(Object.values(stack.template.Outputs ?? {})).toContainEqual({
-      Value: { Ref: id },
-      Export: { Name: expect.stringContaining(`${stack.name}:ExportsOutputRef${id}`) },
-    });
-  }
-});
-
 describe('loadtest', () => {
   test('uses five-minute periods for Cassandra CPU, because detailed monitoring is off', () => {
     const monitored = resourcesOf(sharedStacks(), 'AWS::EC2::LaunchTemplate').filter(
