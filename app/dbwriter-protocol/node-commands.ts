@@ -108,7 +108,7 @@ export const nodeCommands = {
       search: z.string().max(255).optional(),
       /** The accounts whose users are listed even if their name does not contain `search`. */
       alsoUids: z.array(z.string().max(32)).max(USER_PAGE_SIZE).optional(),
-      /** Older commands reject an outcome that has `lastUploadAt`. */
+      /** Adds `lastUploadAt`, which takes a call to the storage service for each user. */
       withLastUpload: z.boolean().optional(),
     }),
     outcome: z.discriminatedUnion('outcome', [

@@ -6,7 +6,7 @@ import * as z from 'zod';
 export type SignaturePath = '/v1/certificates' | '/v1/access-tokens';
 
 /**
- * Adds `insideMs`, the time spent in the keysigner, to the response of a single request. Older keysigners ignore it.
+ * Adds `insideMs`, the time spent in the keysigner, to the response of a single request.
  */
 export const TIMING_QUERY = '?timing=hop';
 

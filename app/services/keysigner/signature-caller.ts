@@ -19,34 +19,29 @@ import {
  * them across keysigners.
  */
 const BATCH_WINDOW_MS = 10;
-/** How long batching is disabled after a response from an older keysigner that does not support it. */
-const BATCHING_DISABLED_MS = 10_000;
 
 interface Batch {
   readonly requests: { readonly path: SignaturePath; readonly body: unknown }[];
   /** The client request ids, in the same order. Empty for background work. */
   readonly requestIds: string[];
-  /** The responses in request order, or undefined if the requests must be sent individually. */
+  /** The responses in request order, or undefined for a single request, which is sent by itself. */
   readonly answers: Promise<readonly ServiceResponse[] | undefined>;
   send(): void;
 }
 
 /**
  * Creates a function that requests one signature and resolves to the response.
- * If no keysigner responds, the function throws NeighbourUnavailable within the timeout of `caller`. This can take
- * twice as long if an older keysigner rejects the batch, because each request is then resent individually.
+ * If no keysigner responds, the function throws NeighbourUnavailable within the timeout of `caller`.
  * A request with `isTimed` bypasses batching and reports the time spent in the keysigner.
  */
 export function createSignatureCaller({
   path,
   caller,
-  now,
   requestsMax,
 }: {
   /** The kind of signature. */
   path: SignaturePath;
   caller: ServiceCaller;
-  now: () => number;
   /**
    * The maximum number of pending requests, sent or not. Further requests fail immediately, because they would time out
    * anyway.
@@ -56,7 +51,6 @@ export function createSignatureCaller({
   let pendingRequests = 0;
   let callsInFlight = 0;
   let pendingBatch: Batch | undefined;
-  let batchingDisabledUntil = Number.NEGATIVE_INFINITY;
 
   const call: ServiceCaller['call'] = async (...args) => {
     callsInFlight += 1;
@@ -72,11 +66,6 @@ export function createSignatureCaller({
     if (batchRequests.length === 1) return undefined;
     const options = { returnsFailures: true, requestId: requestIds.join() };
     const { statusCode, body } = await call(SIGNATURE_BATCH_PATH, { requests: batchRequests }, options);
-    // An older keysigner has no batch route, and may reject the body as too large before routing.
-    if (statusCode === 404 || statusCode === 413) {
-      batchingDisabledUntil = now() + BATCHING_DISABLED_MS;
-      return undefined;
-    }
     const parsed = batchResponse.safeParse(body);
     if (parsed.data?.answers.length !== batchRequests.length)
       throw new NeighbourUnavailable(
@@ -105,7 +94,6 @@ export function createSignatureCaller({
     pendingRequests += 1;
     try {
       if (options?.isTimed === true) return await call(path + TIMING_QUERY, body);
-      if (now() < batchingDisabledUntil) return await call(path, body);
       pendingBatch ??= startBatch();
       const { requests: batchRequests, requestIds, answers: responses, send } = pendingBatch;
       const index = batchRequests.push({ path, body }) - 1;

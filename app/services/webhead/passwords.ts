@@ -166,7 +166,7 @@ function spellingForRetry(
 ): string | null {
   // The dbwriter's response is final, even if it is null.
   if (rejection.outcome === 'wrong-password' && rejection.spelling !== undefined) return rejection.spelling;
-  // Older dbwriters omit the field, and so does `password-moved`. Fall back to the spelling used at sign-up.
+  // `password-moved` has no such field. Fall back to the spelling used at sign-up.
   return account.email === credentials.email ? null : account.email;
 }
 

@@ -102,7 +102,7 @@ export const STATEMENTS = {
   createToken: `INSERT INTO picl.one_time_tokens ${insertClause(TOKEN)} IF NOT EXISTS USING TTL :seconds`,
   /**
    * Uses the token up. Of several concurrent callers in a region, only one succeeds. `spent_by` holds the IDs of uses and
-   * guesses. The column `taken_by` must stay, because 0.9.0 and earlier read and write it.
+   * guesses. The column `taken_by` is unused, but a migration created it.
    */
   takeToken: `UPDATE picl.one_time_tokens USING TTL :seconds SET dead_at = :dead_at, spent_by = spent_by + :spent_by
     WHERE stored_id = :stored_id IF kind = :kind AND dead_at = null`,

@@ -12,7 +12,7 @@ import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, parseM
 const ARCHIVE_NAME = /^[^.].*\.(tar|tgz)(\.gz){0,2}$/i;
 /** The endings of other archive formats and of encrypted files. */
 const REPACKED_NAME = /\.(7z|age|bz2|enc|gpg|lz4|rar|xz|zip|zst)$/i;
-/** The date tells a backup from a release archive, such as `picl-idp-0.6.0.tar.gz`. */
+/** The date tells a backup from a release archive, such as `picl-idp-0.10.0.tar.gz`. */
 const BACKUP_NAME = /^picl-idp-(\d{4}-\d\d-\d\d)/i;
 
 export interface ListedArchive {

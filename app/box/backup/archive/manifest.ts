@@ -42,7 +42,7 @@ const manifestSchema = z.object({
   madeAt: z.int().nonnegative().max(8.64e15),
   /** SHA-256 in hex, by path. */
   files: z.record(pathSchema, z.string().regex(/^[0-9a-f]{64}$/)),
-  // Versions before 0.7.0 neither write nor read the following fields.
+  // Backups of versions before 0.7.0 lack the following fields.
   serverId: z
     .string()
     .regex(/^[0-9a-f]{8}$/)

@@ -1,4 +1,4 @@
-/** The file names of scheduled backups. Version 0.6.0 accepts only letters, digits, `_`, `+` and `-` in them. */
+/** The file names of scheduled backups. They have only letters, digits, `_`, `+` and `-` before the extension. */
 
 import type { BackupManifest } from '../archive/manifest.ts';
 
@@ -21,7 +21,7 @@ export function chooseName(parts: NameParts, takenNames: readonly string[]): str
   return name;
 }
 
-/** Reads the mark from the name, because version 0.6.0 drops unknown fields from the history. */
+/** Reads the mark from the name, because a history that version 0.6.0 has written lacks it. */
 export function isIncomplete({ name }: { readonly name: string }): boolean {
   return /-incomplete(-before-migration)?\.tar\.gz$/.test(name);
 }

@@ -169,7 +169,7 @@ async function checkPasswordAcrossRegions(
     const failure = { clientAddress: request.clientAddress, email: account.email, hasSpellingHint: spelling !== null };
     const { lock } = await limits.recordFailure(failure);
     if (lock) await lockAndNotify(context, account);
-    if (attempt.typedEmail !== undefined) return { ...globalResult, spelling };
+    return { ...globalResult, spelling };
   }
   return globalResult;
 }

@@ -91,7 +91,6 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
         if (updated === undefined) return { outcome: 'invalid-token' };
         return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, now()) };
       }
-      // The option is read from the signed URL, because older dbwriters reject unknown input fields.
       const query = new URLSearchParams(proof.path.split('?')[1]);
       const keepsLink = query.get('keep') === 'true';
       return exchangeForResetToken(context, auth, { request, keepsLink });
@@ -157,7 +156,7 @@ async function exchangeForResetToken(
   return {
     outcome: 'verified',
     accountResetToken,
-    // Each flag is omitted unless it is true, because older webheads reject unknown fields.
+    // Each flag is omitted unless it is true, because webheads of 0.10.0 reject false.
     ...(hasTotp && { hasTotp }),
     ...(hasRecoveryKey && { hasRecoveryKey }),
   };

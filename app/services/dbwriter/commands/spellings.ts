@@ -12,7 +12,7 @@ import type { SealedAccountRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 
 interface SignInAttempt {
-  /** The email address as the user typed it. Undefined if the calling service runs an older release. */
+  /** The email address as the user typed it. */
   readonly typedEmail?: string | undefined;
   readonly request: Requester;
 }

@@ -12,8 +12,6 @@ interface Call {
 
 const CERTIFICATES = '/v1/certificates';
 const GROUPS = '/v1/signatures';
-const NO_SUCH_ROUTE = { statusCode: 404, body: { error: 'no such route' } };
-const clock = { now: 0 };
 let calls: Call[] = [];
 let sign: (body: unknown) => Promise<ServiceResponse>;
 beforeEach(() => {
@@ -26,7 +24,7 @@ beforeEach(() => {
     return promise;
   };
   const caller = { call, get: () => Promise.reject(new Error('never asked')), close: async () => undefined };
-  sign = createSignatureCaller({ path: CERTIFICATES, caller, now: () => clock.now, requestsMax: 256 });
+  sign = createSignatureCaller({ path: CERTIFICATES, caller, requestsMax: 256 });
 });
 
 const signed = (body: unknown): ServiceResponse => ({ statusCode: 200, body: { signed: body } });
@@ -130,24 +128,6 @@ describe('every request in a batch fails', () => {
     (await nextCall()).answer(signed('c'));
     expect(await next).toEqual(signed('c'));
   });
-});
-
-test.each([404, 413])('disables batching for ten seconds after a %d', async (statusCode) => {
-  await startFirstCall();
-  const pending = ['a', 'b'].map(sign);
-  (await nextCall()).answer({ ...NO_SUCH_ROUTE, statusCode });
-  for (const body of ['a', 'b']) {
-    const call = await nextCall();
-    expect([call.path, call.body]).toEqual([CERTIFICATES, body]);
-    call.answer(signed(body));
-  }
-  expect(await Promise.all(pending)).toEqual(['a', 'b'].map(signed));
-  clock.now += 9999;
-  for (const body of ['c', 'd']) void sign(body);
-  expect(calls.splice(0).map(({ path }) => path)).toEqual([CERTIFICATES, CERTIFICATES]);
-  clock.now += 1;
-  for (const body of ['e', 'f']) void sign(body);
-  expect((await nextCall()).path).toBe(GROUPS);
 });
 
 test('rejects requests beyond 256 pending until one completes', async () => {
