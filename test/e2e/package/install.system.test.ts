@@ -14,7 +14,6 @@ jest.setTimeout(900_000);
 
 const INSTALLED_BYTES_MAX = 220e6;
 const NOBODY = 65_534;
-/** The last release line without type stripping. */
 const OLD_NODE = '22.12.0';
 const TOO_OLD = `picl-idp needs Node 26 or later on the PATH, and found v${OLD_NODE}\n`;
 const USES_TYPES = `import { type AccountsClient, createAccountsClient, type Session } from 'picl-idp';
