@@ -13,7 +13,8 @@ git config user.email 'github-actions[bot]@users.noreply.github.com'
 git add --all -- regions test/stacks docs
 git commit --message 'Record the baked images'
 record=$(git rev-parse HEAD)
-if git pull --rebase origin main && git push origin HEAD:main; then
+# Outage procedures start from this commit, so it must keep the sources that were baked. A rebase would change them.
+if git pull --no-rebase --no-edit origin main && git push origin HEAD:main; then
   exit "$status"
 fi
 

@@ -46,10 +46,13 @@ beforeEach(() => {
   writeFileSync(join(runner, RECORD), 'baked');
 });
 
-test('the record is pushed on top of commits that arrived during the deploy, and only once', () => {
+test('the record keeps the baked sources, is merged with commits that arrived during the deploy, and is pushed once', () => {
   commit('second', 'docs/page');
   expect([runScript(), runScript()]).toEqual([0, 0]);
-  expect(git('log', '--format=%s')).toBe('Record the baked images\nsecond\nfirst\n');
+  const recordingCommit = git('log', '-1', '--format=%H', '--', RECORD).trim();
+  expect(git('log', '--format=%s', recordingCommit)).toBe('Record the baked images\nfirst\n');
+  expect(git('rev-list', '--count', 'main')).toBe('4\n');
+  expect(git('show', 'main:docs/page')).toBe('second');
   expect(git('show', `main:${SNAPSHOT}`)).toBe('baked');
 });
 
