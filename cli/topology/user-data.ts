@@ -5,10 +5,7 @@
 import { asArray, asObject, parseGetAtt, type TemplateValue } from './assembly.ts';
 
 export interface UserData {
-  /**
-   * The service that the script starts, for example `webhead`. Undefined if the release in the AMI does not include
-   * that service.
-   */
+  /** The service that the script starts, for example `webhead`. A load generator has none. */
   readonly role: string | undefined;
   /** The systemd units that the script starts. */
   readonly units: readonly string[];
@@ -19,8 +16,6 @@ export interface UserData {
 const HEREDOC_START = /^cat > \/etc\/picl-idp\/([a-z-]+)\.env <<'END'$/;
 const START_SERVICE = /^systemctl enable --now (picl-idp-([a-z-]+)\.service)$/;
 const START_SIDECARS = /^systemctl enable --now --no-block ((?: ?picl-idp-[a-z-]+\.(?:service|timer))+)$/;
-const NOT_STARTED = /^# picl-idp-[a-z-]+\.service is not started: /;
-const PREAMBLE = ['#!/bin/sh', 'set -eu'];
 
 /**
  * Extracts the script from a launch template, which stores a list of lines or, in older commits, one string.
@@ -59,7 +54,7 @@ export function readUserData(text: string): UserData {
     } else if (file !== undefined) {
       currentFile = {};
       files[file] = currentFile;
-    } else if (!PREAMBLE.includes(line)) commands.push(line);
+    } else if (!line.startsWith('#') && line !== 'set -eu') commands.push(line);
   }
   if (currentFile !== undefined) throw new RangeError('user data has an unterminated heredoc');
   return { ...parseStartCommands(commands), files };
@@ -75,10 +70,9 @@ function parseStartCommands(lines: readonly string[]): Pick<UserData, 'role' | '
       units.push(unit);
       roles.push(role);
     } else if (sidecars !== undefined) units.push(...sidecars.split(' '));
-    else if (NOT_STARTED.test(line)) roles.push(undefined);
     else throw new RangeError(`user data: got "${line}", allowed: settings files and one role`);
   }
-  if (roles.length !== 1) throw new RangeError(`user data enables ${roles.length === 0 ? 'no role' : 'several roles'}`);
+  if (roles.length > 1) throw new RangeError('user data enables several roles');
   return { role: roles[0], units };
 }
 

@@ -236,17 +236,10 @@ describe('user data', () => {
   test('is base64-encoded by CloudFormation, so the template stays readable', () =>
     expect(encodedUserData({ ...WEBHEAD, files: [] })).toMatch(/Token/));
 
-  test('has a comment instead of a start command if the image lacks the unit', () => {
+  test('starts no service on a load generator, and its comments are ignored', () => {
     const text = userData({ ...WEBHEAD, role: 'generator', files: [] });
-    expect(text).toBe(
-      [
-        '#!/bin/sh',
-        'set -eu',
-        '# picl-idp-generator.service is not started: the release in this image has no such unit.',
-        '',
-      ].join('\n'),
-    );
-    expect(readUserData(text)).toEqual({ role: undefined, units: [], files: {} });
+    expect(text).toBe('#!/bin/sh\nset -eu\n');
+    expect(readUserData(`${text}# a comment\n`)).toEqual({ role: undefined, units: [], files: {} });
   });
 
   test('converts numbers and booleans to strings', () =>
