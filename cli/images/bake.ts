@@ -12,7 +12,7 @@ import {
   paginateListImagePipelineImages,
   StartImagePipelineExecutionCommand,
 } from '@aws-sdk/client-imagebuilder';
-import { isAwsError, timeoutOptions } from '../../app/platform/aws/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws/aws.ts';
 import {
   BAKE_LOG_PREFIX,
   CONTENT_HASH_TAG,
@@ -120,25 +120,19 @@ async function bakeImage(deps: BakeDeps, job: BakeJob): Promise<void> {
 }
 
 /** @returns the ARN of an unfinished build of the same content. A build has the `imageTags` of its pipeline. */
-async function findRunningBuild({ imageBuilderOf, log }: BakeDeps, job: BakeJob): Promise<string | undefined> {
+async function findRunningBuild({ imageBuilderOf }: BakeDeps, job: BakeJob): Promise<string | undefined> {
   const client = imageBuilderOf(job.region);
   const pages = paginateListImagePipelineImages(
     { client },
     { imagePipelineArn: releasePipelineArn(job) },
     timeoutOptions(),
   );
-  try {
-    for await (const { imageSummaryList = [] } of pages) {
-      const build = imageSummaryList.find(
-        ({ tags, state }) =>
-          tags?.[CONTENT_HASH_TAG] === job.contentHash && !TERMINAL_STATES.includes(state?.status ?? ''),
-      );
-      if (build !== undefined) return build.arn;
-    }
-  } catch (error) {
-    // Earlier releases baked without this permission.
-    if (!isAwsError(error, 'AccessDeniedException', 'ForbiddenException')) throw error;
-    log(`${job.region} ${job.kind}: cannot look for a running build without imagebuilder:ListImagePipelineImages`);
+  for await (const { imageSummaryList = [] } of pages) {
+    const build = imageSummaryList.find(
+      ({ tags, state }) =>
+        tags?.[CONTENT_HASH_TAG] === job.contentHash && !TERMINAL_STATES.includes(state?.status ?? ''),
+    );
+    if (build !== undefined) return build.arn;
   }
   return undefined;
 }
