@@ -2,6 +2,7 @@
 
 import { App, Validations } from 'aws-cdk-lib';
 import { buildRelease } from '../cli/release/build.ts';
+import { printRecordingCommit } from '../lib/machine/not-baked.ts';
 import { removeValidationReport } from '../lib/model/app-protocol.ts';
 import type { Release } from '../lib/model/image/machine-image.ts';
 import { readImageComponents } from '../regions/image-components.ts';
@@ -25,6 +26,7 @@ export async function synthesize(createStacks: (app: App, release: Release) => v
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
   }
   createStacks(app, { ...release, imagePatch });
+  printRecordingCommit(app, root);
   removeValidationReport(app.outdir);
   app.synth();
 }

@@ -3,8 +3,8 @@
  * placeholder AMI id.
  */
 
-import { isPlaceholderImage } from '../../regions/baked-images.ts';
-import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
+import { isPlaceholderImage, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
+import { type AssembledStack, asObject, objectsIn, resourcesOf } from '../topology/assembly.ts';
 import { imageOf } from '../topology/instance-groups.ts';
 
 export function imagesIn(stacks: readonly AssembledStack[]): readonly string[] {
@@ -14,6 +14,14 @@ export function imagesIn(stacks: readonly AssembledStack[]): readonly string[] {
 /** Whether a launch template still has a placeholder AMI id. If so, a deploy fails until the AMIs are baked. */
 export function hasPlaceholderAmi(stacks: readonly AssembledStack[]): boolean {
   return imagesIn(stacks).some(isPlaceholderImage);
+}
+
+/** Why CloudFormation would reject one of the stacks for its AMI, with the way to go on. */
+export function imageRefusalIn(stacks: readonly AssembledStack[]): string | undefined {
+  const assertions = stacks.flatMap(({ template }) =>
+    objectsIn(asObject(template.Rules?.[NOT_BAKED_RULE])['Assertions']),
+  );
+  return assertions[0]?.['AssertDescription']?.toString();
 }
 
 /** Whether every AMI id is a placeholder, which means that these stacks have never launched an instance. */

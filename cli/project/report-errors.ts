@@ -1,6 +1,5 @@
 /** Prints errors without a stack trace. */
 
-import { NotBaked } from '../../lib/machine/not-baked.ts';
 import { EnvironmentsWrong } from '../../regions/environments.ts';
 import { SynthesisFailed } from './app.ts';
 
@@ -9,7 +8,7 @@ export async function reportConfigErrors(run: () => unknown): Promise<void> {
   try {
     await run();
   } catch (error) {
-    const isExpected = [EnvironmentsWrong, NotBaked, SynthesisFailed].some((errorClass) => error instanceof errorClass);
+    const isExpected = [EnvironmentsWrong, SynthesisFailed].some((errorClass) => error instanceof errorClass);
     if (!(error instanceof Error && isExpected)) throw error;
     process.stderr.write(`${error.message}\n`);
     process.exitCode = 1;

@@ -93,9 +93,7 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
     const hasInstances = imagesIn([stack]).length > 0;
     if (buildsImages) return hasInstances || stack.layer === 'images';
     const isBakedHere = bakes.some(({ region, kinds }) => region === stack.region && kinds.includes('service'));
-    // The alarms depend on the recorded release too.
-    const followsRelease = stack.layer === 'monitoring' || (hasInstances && stack.layer !== 'data');
-    return hasPlaceholderAmi([stack]) || (isBakedHere && followsRelease);
+    return hasPlaceholderAmi([stack]) || (isBakedHere && hasInstances && stack.layer !== 'data');
   };
   const isEdited = (stack: AssembledStack) => comparison.changes.stacks.some((summary) => summary.stack === stack.name);
   const hasNew = (type: string) => {

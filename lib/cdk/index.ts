@@ -8,6 +8,7 @@ import { type Environments, readEnvironments, readEnvironmentsWithoutImages } fr
 import { readImageComponents } from '../../regions/image-components.ts';
 import { readImagePatch } from '../../regions/image-patch.ts';
 import { NO_RECORDED_IMAGES, readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
+import { printRecordingCommit } from '../machine/not-baked.ts';
 import {
   environmentsToSynthesize,
   REPORT_VARIABLE,
@@ -57,8 +58,8 @@ export interface IdentityService {
 
 /**
  * Adds the stacks to the app. Call it once.
- * @throws Error that lists every invalid field, or every setting that the recorded images do not support. It also throws
- * when a `picl-idp` command runs the app only to read the environments, to skip the rest of the app.
+ * @throws Error that lists every invalid field. It also throws when a `picl-idp` command runs the app only to read the
+ * environments, to skip the rest of the app.
  * @example
  * const idp = addIdentityService(app, {
  *   environments: [{
@@ -88,6 +89,7 @@ export function addIdentityService(app: App, props: IdentityServiceProps): Ident
   const imagePatch = readImagePatch(props.projectRoot ?? '.');
   const imageComponents = readImageComponents(props.projectRoot ?? '.');
   createTopology(app, loaded, { ...packagedRelease(), imagePatch, imageComponents });
+  printRecordingCommit(app, props.projectRoot ?? '.');
   const stacks = app.node.children.filter((child) => child instanceof BaseStack);
   mkdirSync(app.outdir, { recursive: true });
   removeValidationReport(app.outdir);

@@ -29,7 +29,7 @@ export function removeValidationReport(outdir: string): void {
 /** Names the recorded images that synthesis ignores because a bake will replace them: `service` or `all`. */
 export const BEFORE_BAKE_VARIABLE = 'PICL_IDP_BEFORE_BAKE';
 
-/** Applies `BEFORE_BAKE_VARIABLE`. Without a recorded AMI, the templates assume the release of these sources. */
+/** Applies `BEFORE_BAKE_VARIABLE`. The templates then have the placeholder AMI id in place of those images. */
 export function environmentsToSynthesize(
   load: () => Environments,
   loadWithoutImages: () => readonly Environment[],

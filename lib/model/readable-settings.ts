@@ -68,3 +68,12 @@ function describeSettings(schema: z.ZodObject): KnownSettings {
     }),
   );
 }
+
+/** Returns the default value of each setting that has one. */
+export function defaultsOf(schema: KnownSettings = {}): Readonly<Record<string, string>> {
+  const defaults: Record<string, string> = {};
+  for (const [name, requirement] of Object.entries(schema)) {
+    if (typeof requirement === 'object') defaults[name] = requirement.default;
+  }
+  return defaults;
+}

@@ -4,7 +4,6 @@ import type { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { requireBakingRegions } from '../../regions/image-components.ts';
-import { checkMachinesCanRead } from '../machine/launch-template.ts';
 import { imagesOf, type Release } from '../model/image/machine-image.ts';
 import { BoxStack } from './box-stack.ts';
 import { omitOtherEnvironments, selectedEnvironment } from './environment-selection.ts';
@@ -13,8 +12,6 @@ import { createTwoRegions, type TwoRegionsOptions } from './two-regions.ts';
 
 /**
  * @param release the output of `npm run release`, for environments that build their AMIs during the deploy.
- * @throws NotBaked if the AMIs recorded in `regions/` are too old. The error lists every setting that they do not
- * support.
  * @throws EnvironmentsWrong if the context value `picl-idp:environment` names no environment.
  */
 export function createTopology(
@@ -27,8 +24,6 @@ export function createTopology(
   requireBakingRegions(release.imageComponents ?? [], environments);
   for (const environment of environments) createEnvironment(scope, { environment, images });
   createReleases(scope, release, environments);
-  // Verify that the code in each AMI supports the settings that its instances will receive.
-  checkMachinesCanRead(scope);
   if (selected !== undefined) omitOtherEnvironments(scope, selected);
 }
 

@@ -110,7 +110,7 @@ function createServingStacks(
       : [];
   addDependencies([secrets, ...imagesStacks], [logsStack, dataStack, servicesStack, ...generatorsStacks]);
   const serving = { logsStack, servicesStack, edgeStack };
-  const monitoringStack = new MonitoringStack(scope, { ...commonProps, ...stores, images, serving, syncStack });
+  const monitoringStack = new MonitoringStack(scope, { ...commonProps, ...stores, serving, syncStack });
   return {
     logsStack,
     mysqlStack,
@@ -162,7 +162,7 @@ function createWitnessStacks(scope: Construct, options: RegionOptions): readonly
   const imagesStacks = createImages(scope, options);
   const dataStack = new DataStack(scope, { ...commonProps, logsStack: undefined, images });
   addDependencies([secrets, ...imagesStacks], [dataStack]);
-  const monitoringStack = new MonitoringStack(scope, { ...commonProps, dataStack, images, serving: undefined });
+  const monitoringStack = new MonitoringStack(scope, { ...commonProps, dataStack, serving: undefined });
   return [...imagesStacks, dataStack, monitoringStack];
 }
 

@@ -8,7 +8,6 @@ import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import type { AssembledStack } from '../../cli/topology/assembly.ts';
 import type { StartImage } from '../../lib/model/image/start-image.ts';
-import { RELEASE_OF_SOURCES } from '../../lib/model/readable-settings.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
 
@@ -33,11 +32,7 @@ export const [DEV, LOADTEST, PROD] = ['dev', 'loadtest', 'prod'].map(fixtureEnvi
 ];
 
 /** An image that contains the release of the current sources. */
-export const IMAGE: StartImage = {
-  id: 'ami-00000000000000001',
-  releaseId: '0123456789ab',
-  release: RELEASE_OF_SOURCES,
-};
+export const IMAGE: StartImage = { id: 'ami-00000000000000001' };
 
 /** One directory per test file. The CDK would otherwise leave a temporary directory behind for each app. */
 const assemblies = mkdtempSync(join(tmpdir(), 'picl-idp-assemblies-'));

@@ -1,13 +1,13 @@
 /**
- * Resolves the AMI that an instance launches from, and the application release that the AMI contains. A `built` image
- * is built (baked) during the deploy. A `recorded` image was baked earlier, and its ID is committed in `regions/`.
+ * Resolves the AMI that an instance launches from, and whether it can be deployed. A `built` image is built (baked)
+ * during the deploy. A `recorded` image was baked earlier, and its ID is committed in `regions/`.
  */
 
 import {
-  type BakedAmi,
   bakedRingImages,
   bakedServiceImage,
   imageOfNode,
+  isImageTooOld,
   NOT_BAKED_IMAGE_ID,
 } from '../../../regions/baked-images.ts';
 import type {
@@ -18,7 +18,6 @@ import type {
   Region,
   RingNode,
 } from '../../../regions/schema.ts';
-import { RELEASE_OF_SOURCES } from '../readable-settings.ts';
 import { type Images, imageParameterName, type MachineImage } from './machine-image.ts';
 
 /** The length of a release ID, which is a prefix of the release's hash. */
@@ -33,10 +32,13 @@ export interface StartImage {
    * is `NOT_BAKED_IMAGE_ID`.
    */
   readonly id: string;
-  /** The first characters of the release's hash. */
-  readonly releaseId: string;
-  readonly release: RecordedRelease;
+  /** Why CloudFormation must reject the stacks that launch the image. @default - they can be deployed */
+  readonly refusal?: 'not-baked' | 'other-release' | 'too-old';
+  /** The release of a recorded Cassandra image, which a deploy never replaces. @default - that of the sources */
+  readonly release?: RecordedRelease | undefined;
 }
+
+const NOT_BAKED: StartImage = { id: NOT_BAKED_IMAGE_ID, refusal: 'not-baked' };
 
 /** The available images: those built from this checkout, and those recorded by earlier bakes. */
 export interface ImageSources {
@@ -45,13 +47,18 @@ export interface ImageSources {
   readonly releases: RecordedReleases;
 }
 
-/** The image of every instance in a region except Cassandra nodes. */
+/** The image of every instance in a region except Cassandra nodes. It must contain the release of the sources. */
 export function serviceImage(
   sources: ImageSources,
   { environment, region }: { readonly environment: Environment; readonly region: Region },
 ): StartImage {
   if (environment.images === 'built') return builtImage(environment, sources.built.service);
-  return recordedImage(bakedServiceImage(sources.recorded, environment, region.name), sources);
+  const baked = bakedServiceImage(sources.recorded, environment, region.name);
+  if (baked === undefined) return NOT_BAKED;
+  const { id, record } = baked;
+  if (isImageTooOld(record, sources.releases)) return { id, refusal: 'too-old' };
+  const releaseId = sources.built.service.release.contentHash.slice(0, RELEASE_ID_CHARACTERS);
+  return record.release === releaseId ? { id } : { id, refusal: 'other-release' };
 }
 
 /** The image of a Cassandra node. */
@@ -62,26 +69,11 @@ export function ringImage(
   if (environment.images === 'built') return builtImage(environment, sources.built.ring);
   const region = environment.regions.find(({ zones }) => zones.some(({ name }) => name === ringNode.zone));
   if (region === undefined) throw new RangeError(`${environment.name} has no zone ${ringNode.zone}`);
-  return recordedImage(imageOfNode(bakedRingImages(sources.recorded, environment, region.name), ringNode), sources);
+  const baked = imageOfNode(bakedRingImages(sources.recorded, environment, region.name), ringNode);
+  // The rules for `regions/` have checked that the release is recorded.
+  return baked === undefined ? NOT_BAKED : { id: baked.id, release: sources.releases[baked.record.release ?? ''] };
 }
 
 function builtImage(environment: Environment, image: MachineImage): StartImage {
-  return withCurrentRelease(`{{resolve:ssm:${imageParameterName(environment, image)}}}`, image);
-}
-
-/** If no AMI is recorded yet, assumes this checkout's release, because the first bake will use this checkout. */
-function recordedImage(baked: BakedAmi | undefined, { built, releases }: ImageSources): StartImage {
-  if (baked === undefined) return withCurrentRelease(NOT_BAKED_IMAGE_ID, built.service);
-  const { id, record } = baked;
-  const releaseId = record.release;
-  const release = releases[releaseId];
-  if (release === undefined) throw new RangeError(`release ${releaseId} of image ${id} is not recorded`);
-  // The probe's unit came with 0.10.0.
-  if (!release.units.includes('picl-idp-probe.service'))
-    throw new RangeError(`image ${id} is older than 0.10.0: with 0.10.0, deploy and run ring roll, and then upgrade`);
-  return { id, releaseId, release };
-}
-
-function withCurrentRelease(id: string, { release }: MachineImage): StartImage {
-  return { id, releaseId: release.contentHash.slice(0, RELEASE_ID_CHARACTERS), release: RELEASE_OF_SOURCES };
+  return { id: `{{resolve:ssm:${imageParameterName(environment, image)}}}` };
 }

@@ -217,7 +217,7 @@ function prodWhoseFirstNodeStartsFrom(image: string): Templates {
     contentHash: 'a'.repeat(64),
     owner: '333333333333',
     amis: { 'us-east-1': image },
-    release: 'aaaaaaaaaaaa',
+    release: '000000000000',
   };
   return templatesOf(
     stacksAfter({ 'prod.regions[0].ringNodes[0].image': image, 'recorded-images.ring[1]': record }, 'prod'),

@@ -2,25 +2,20 @@
 
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { reportConfigErrors } from '../../../cli/project/report-errors.ts';
-import { NotBaked } from '../../../lib/machine/not-baked.ts';
+import { EnvironmentsWrong } from '../../../regions/environments.ts';
 
 afterEach(() => {
   jest.restoreAllMocks();
   process.exitCode = undefined;
 });
 
-test('reports outdated recorded images line by line, with the fix', async () => {
+test('reports an invalid environment line by line', async () => {
   const write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
   await reportConfigErrors(() => {
-    throw new NotBaked(['prod webhead, release 773a41798a71: WEBHEAD_COLOUR is not supported by the release']);
+    throw new EnvironmentsWrong(['dev.account: got "12", must be twelve digits']);
   });
   expect(write.mock.calls.map(([text]) => text)).toEqual([
-    [
-      'the recorded images do not support the settings in these templates:',
-      '  prod webhead, release 773a41798a71: WEBHEAD_COLOUR is not supported by the release',
-      'bake new images first: npx picl-idp release pipelines && npx picl-idp release bake',
-      '',
-    ].join('\n'),
+    'invalid environment configuration:\n  dev.account: got "12", must be twelve digits\n',
   ]);
   expect(process.exitCode).toBe(1);
 });

@@ -168,16 +168,6 @@ describe.each([
   });
 });
 
-test('a recorded release that knows only one node must be baked again', () => {
-  const oldRelease = {
-    'releases.aaaaaaaaaaaa.settings.dbwriter.DBWRITER_STORAGE_URLS': undefined,
-    'releases.aaaaaaaaaaaa.settings.syncstorage.SYNCSTORAGE_OTHER_NODE_URL': undefined,
-  };
-  expect(() => stacksAfter({ ...oldRelease, ...TWO_NODES }, 'prod')).toThrow(
-    /DBWRITER_STORAGE_URLS is not supported by the release.*SYNCSTORAGE_OTHER_NODE_URL is not supported/s,
-  );
-});
-
 test.each(['direct', 'failover'])('only two nodes reserve the name %s.REGION.sync.ZONE', (prefix) => {
   const named = { 'prod.tokensName': `${prefix}.${nameOf('us-west-2')}` };
   expect(errorsAfter(named)).toEqual([]);

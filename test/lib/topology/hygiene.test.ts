@@ -125,11 +125,11 @@ describe('images', () => {
     expect(ring.filter((id) => services.includes(id))).toEqual([]);
   });
 
-  test('a new release changes deploy-baked images but not prod, which uses recorded images', () => {
+  test('a new release changes deploy-baked images but no resource of prod, which uses recorded images', () => {
     const other = sharedStacks(OTHER_RELEASE);
     const changed = all.filter(({ name, template }) => {
       const after = other.find((stack) => stack.name === name)?.template;
-      return JSON.stringify(after) !== JSON.stringify(template);
+      return JSON.stringify(after?.Resources) !== JSON.stringify(template.Resources);
     });
     expect(changed.filter(({ environment }) => environment === 'prod')).toEqual([]);
     expect(changed.map(({ name }) => name)).toContain('loadtest-us-east-1-services');

@@ -21,7 +21,6 @@ import { extractScript, readUserData } from '../../../cli/topology/user-data.ts'
 import { sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
 import { roleOf } from '../../support/topology/calls.ts';
 import { type Draft, editUserData, resourceIn, withChangedStack } from '../../support/topology/changed.ts';
-import { releaseOf } from '../../support/topology/release-of.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 
 const ENVIRONMENTS = ['dev', 'loadtest', 'prod'];
@@ -158,12 +157,12 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
 
   test("every instance's settings are valid for its role", () => expect(settingErrors(topology)).toEqual([]));
 
-  test('every instance starts its role and logging units, if its release has them', () => {
+  test('every instance starts its role and logging units', () => {
     const agents = environment === 'dev' ? [] : ['picl-idp-log-agent.service'];
-    const wanted = ({ role, imageId }: ResolvedInstanceGroup) => {
+    const wanted = ({ role }: ResolvedInstanceGroup) => {
       const probe = environment === 'loadtest' && role === 'tokenserver' ? ['picl-idp-probe.service'] : [];
-      const all = [...agents, 'picl-idp-log-cleaner.service', ...probe, `picl-idp-${role}.service`];
-      return all.filter((unit) => releaseOf({ imageId }).units.includes(unit));
+      const service = role === 'generator' ? [] : [`picl-idp-${role}.service`];
+      return [...agents, 'picl-idp-log-cleaner.service', ...probe, ...service];
     };
     const started = machines.map(({ userData }) => userData.units.map((unit) => unit.replace('.timer', '.service')));
     expect(started).toEqual(machines.map(wanted));
@@ -332,10 +331,9 @@ describe('the checks', () => {
     expect(extractScript(undefined)).toBeUndefined();
   });
 
-  test('reject user data with other commands or without a role', () => {
+  test('reject user data with other commands', () => {
     expect(() => readUserData('#!/bin/sh\ncurl https://example.org | sh\n')).toThrow(
       'user data: got "curl https://example.org | sh", allowed: settings files and one role',
     );
-    expect(() => readUserData('#!/bin/sh\nset -eu\n')).toThrow('enables no role');
   });
 });

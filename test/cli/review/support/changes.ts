@@ -57,7 +57,7 @@ function recordedImages(): Changes {
   const record = (digit: string) => ({
     contentHash: digit.repeat(64),
     owner: '222222222222',
-    release: 'aaaaaaaaaaaa',
+    release: '000000000000',
     amis: { 'us-east-1': `ami-${digit.repeat(16)}1`, 'us-west-2': `ami-${digit.repeat(16)}2` },
   });
   const nodes = [0, 1].flatMap((region) =>

@@ -8,7 +8,7 @@ import { fixtureEnvironments } from '../../../fixtures/environments.ts';
 import { LOADTEST, PROD, regionOf } from '../../../support/construct-stack.ts';
 
 const { recordedImages: recorded, releases } = fixtureEnvironments();
-const built = imagesOf({ folder: '/nowhere', contentHash: 'ab'.repeat(32) });
+const built = imagesOf({ folder: '/nowhere', contentHash: '0'.repeat(64) });
 const sources: ImageSources = { built, recorded, releases };
 const region = regionOf(PROD, 0);
 const [ringNode] = region.ringNodes;
@@ -23,18 +23,11 @@ describe('a built image', () => {
     expect(image.id).toBe(
       `{{resolve:ssm:/imagebuilder/picl-idp/loadtest/image/service/${built.service.contentHash}}}`,
     ));
-
-  test("contains this checkout's release", () =>
-    expect(image).toMatchObject({ releaseId: 'abababababab', release: RELEASE_OF_SOURCES }));
 });
 
 describe('a recorded image', () => {
-  test("is the region's newest AMI, with its recorded release", () =>
-    expect(serviceImage(sources, { environment: PROD, region })).toEqual({
-      id: newest.amis['us-east-1'],
-      releaseId: newest.release,
-      release: releases[newest.release],
-    }));
+  test("is the region's newest AMI", () =>
+    expect(serviceImage(sources, { environment: PROD, region })).toEqual({ id: newest.amis['us-east-1'] }));
 
   test('is the pinned AMI for a Cassandra node, even if a newer one exists', () => {
     const image = 'ami-0000000000000aaaa';
@@ -51,14 +44,7 @@ describe('a recorded image', () => {
     };
     expect(ringImage(both, { environment: PROD, ringNode: { ...ringNode, image } })).toEqual({
       id: image,
-      releaseId: 'eeeeeeeeeeee',
       release: RELEASE_OF_SOURCES,
     });
-  });
-
-  test('is rejected if its release is not recorded', () => {
-    expect(() => serviceImage({ ...sources, releases: {} }, { environment: PROD, region })).toThrow(
-      `release ${newest.release} of image ${newest.amis['us-east-1']} is not recorded`,
-    );
   });
 });
