@@ -59,6 +59,7 @@ beforeEach(() => {
   folder = tempDir();
   for (const path of ['.ci', 'tools/ci']) cpSync(path, join(folder, path), { recursive: true });
   write('tools/install-test-packages.sh', 'echo "packages $*" >> calls; [ "$FAILING" != packages ]\n');
+  write('tools/test-servers.ts', '');
   write('tools/ci/as-user.sh', 'echo "as user: $*" >> calls; exec "$@"\n');
   write('stubs/npm', NPM);
   write('.gitignore', 'calls\n');
