@@ -75,7 +75,7 @@ describe('the changed stacks', () => {
   test('for a change of code alone are those whose templates get other hashes', () => {
     const released = sharedStacks(OTHER_RELEASE);
     const different = released.filter(
-      ({ name, template }) => !isDeepStrictEqual(template, stackNamed(name, ALL).template),
+      ({ name, template }) => !isDeepStrictEqual(template.Resources, stackNamed(name, ALL).template.Resources),
     );
     const comparison = compareStacks({ before: ALL.map(asSnapshot), after: released.map(asSnapshot) });
     const { stacks } = reviewChange(BASE, comparison, { ...NO_SOURCES, programs: ONE_FILE });

@@ -9,9 +9,14 @@ import { Port, SecurityGroup, SubnetType } from 'aws-cdk-lib/aws-ec2';
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Queue } from 'aws-cdk-lib/aws-sqs';
 import { asSnapshot } from '../../../cli/guard/snapshot.ts';
+import { imageRefusalIn } from '../../../cli/plan/images.ts';
+import { git } from '../../../cli/project/git.ts';
+import { writeRecordedImages } from '../../../cli/project/recorded-images.ts';
 import { readAssembly, resourcesOf } from '../../../cli/topology/assembly.ts';
 import type { EnvironmentConfig } from '../../../lib/cdk/index.ts';
+import { RELEASE_OF_SOURCES } from '../../../lib/model/readable-settings.ts';
 import { reviewText } from '../../cli/review/support/review-text.ts';
+import { commitAll } from '../../e2e/package/support/adopter.ts';
 import { dev } from '../../fixtures/regions/dev.ts';
 import { hardenedbox } from '../../fixtures/regions/hardened.ts';
 import { loadtest } from '../../fixtures/regions/loadtest.ts';
@@ -55,6 +60,23 @@ test("the stacks are a clone's, whatever the app's flags, metadata options, boot
   new Queue(new Stack(app, 'Agnostic'), 'Queue');
   addIdentityService(app, { environments, projectRoot: tempDir() });
   expect(assemble(app)).toEqual(assemble(clone));
+});
+
+test("the images of another package's release are refused, and the commit that recorded them is printed", () => {
+  const projectRoot = tempDir();
+  const id = 'b'.repeat(12);
+  const image = { contentHash: 'b'.repeat(64), owner: dev.account, amis: { 'us-east-1': 'ami-0b000001' }, release: id };
+  git(projectRoot, 'init');
+  writeRecordedImages(projectRoot, { service: [image], ring: [] }, { id, requirements: RELEASE_OF_SOURCES });
+  commitAll(projectRoot);
+  const recordingCommit = git(projectRoot, 'rev-parse', '--short', 'HEAD').trim();
+  writeFileSync(join(projectRoot, 'cdk.json'), '{}');
+  commitAll(projectRoot);
+  using printed = jest.spyOn(console, 'error').mockReturnValue();
+  const app = newApp();
+  addIdentityService(app, { environments: [{ ...dev, images: 'recorded' }], projectRoot });
+  expect(printed.mock.calls).toEqual([[expect.stringContaining(`start from commit ${recordingCommit}, which`)]]);
+  expect(imageRefusalIn(assemble(app))).toContain('ami-0b000001 of dev-us-east-1-box has another release');
 });
 
 test("an imported role's ARN has the role path, and its name does not", () => {
