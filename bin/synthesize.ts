@@ -2,7 +2,7 @@
 
 import { App, Validations } from 'aws-cdk-lib';
 import { buildRelease } from '../cli/release/build.ts';
-import { printRecordingCommit } from '../lib/machine/not-baked.ts';
+import { printRecordingCommit } from '../lib/instance/not-baked.ts';
 import { removeValidationReport } from '../lib/model/app-protocol.ts';
 import type { Release } from '../lib/model/image/machine-image.ts';
 import { readImageComponents } from '../regions/image-components.ts';

@@ -4,7 +4,7 @@ import { Aspects, type Stack, Tags } from 'aws-cdk-lib';
 import { CfnInstanceProfile, CfnRole } from 'aws-cdk-lib/aws-iam';
 import type { Environment } from '../regions/schema.ts';
 import { acknowledge } from './acknowledge.ts';
-import { ProtectedRole } from './machine/protected-role.ts';
+import { ProtectedRole } from './instance/protected-role.ts';
 import { boundaryArn, ROLE_METADATA, SECRET_READER_TAG } from './model/names.ts';
 
 /** Lower than the priority of the tags in a resource's properties. */

@@ -1,6 +1,6 @@
 /** Estimates how many instances a load needs, and whether an environment's maximum size can serve it. */
 
-import { usableVcpus } from '../../lib/model/machine-role.ts';
+import { usableVcpus } from '../../lib/model/server-role.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import type { InstanceGroup } from '../topology/instance-groups.ts';
 import { BOX_STORAGE_THREAD_MS, BOX_VOLUME_USE_MAX, CPU_MS, SYNC_CPU_MS, TARGET_UTILIZATION } from './assumptions.ts';

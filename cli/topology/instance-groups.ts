@@ -1,6 +1,6 @@
 /** Reads an environment's Auto Scaling groups and launch templates from its CloudFormation templates. */
 
-import { ELASTIC_ADDRESS_TAG, MACHINE_TAG } from '../../lib/model/names.ts';
+import { ELASTIC_ADDRESS_TAG, INSTANCE_TAG } from '../../lib/model/names.ts';
 import {
   type AssembledStack,
   asArray,
@@ -79,7 +79,7 @@ function readGroup(group: StackResource): InstanceGroup | undefined {
     instanceType,
     machinesMin: Number(min),
     machinesMax: Number(max),
-    publicAddress: hasPublicAddress(launchData) && !usesElasticIp(stack, tagOf(tags, MACHINE_TAG)),
+    publicAddress: hasPublicAddress(launchData) && !usesElasticIp(stack, tagOf(tags, INSTANCE_TAG)),
     ...readLaunchSettings(launchData),
   };
 }

@@ -6,8 +6,8 @@ import { Duration } from 'aws-cdk-lib';
 import { CfnNetworkInterface } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
+import { attachesToItself, StatefulInstance } from '../instance/stateful-instance.ts';
 import { keyValues } from '../key-values.ts';
-import { attachesToItself, StatefulMachine } from '../machine/stateful-machine.ts';
 import type { StartImage } from '../model/image/start-image.ts';
 import { ec2Arn, NODE_TAG, ringNodeHost } from '../model/names.ts';
 import { allowed, type PolicyStatement } from '../model/policy.ts';
@@ -31,7 +31,7 @@ export interface RingMemberProps {
   /** The security group of the node's persistent network interface. */
   readonly nodes: SecurityGroup;
   /** The security group of the instance's primary interface, which it uses to reach AWS and the log routers. */
-  readonly machines: SecurityGroup;
+  readonly instanceSecurityGroup: SecurityGroup;
   /** Permissions that all Cassandra nodes share. */
   readonly statements: readonly PolicyStatement[];
   /** Extra volume tags, such as the backup plan's selection tag. */
@@ -74,7 +74,7 @@ export class RingMember extends Construct {
     });
     const interfaceTag = `${INTERFACE_TAG}=${qualifiedName}`;
     const interfaceArn = ec2Arn(environment, region, `network-interface/${networkInterface.ref}`);
-    const instance = new StatefulMachine(this, 'Node', {
+    const instance = new StatefulInstance(this, 'Node', {
       ...ringNodeSize(environment, region),
       environment,
       region,
@@ -83,7 +83,7 @@ export class RingMember extends Construct {
       role: 'ring-node',
       subnetId,
       image: props.image,
-      securityGroups: [props.machines],
+      securityGroups: [props.instanceSecurityGroup],
       settings: ringNodeSettings({ environment, region, node, interfaceTag }),
       statements: [
         // EC2 cannot limit this action to resources.

@@ -2,7 +2,7 @@
 
 import { readCassandraNodeConfig } from '../../app/cassandra/node/config.ts';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
-import { checkedSettings, type Settings } from '../machine/user-data.ts';
+import { checkedSettings, type Settings } from '../instance/user-data.ts';
 import { secretReference } from '../model/names.ts';
 import { CQL_PORT, HEALTH_PORT, JMX_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../model/ports.ts';
 import { dataCentreOf, ringPlan, zoneOf } from '../model/ring-plan.ts';

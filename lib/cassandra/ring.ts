@@ -54,14 +54,14 @@ export class Ring extends Construct {
   /** The name of the backup vault, or undefined if the region has no backups. */
   readonly vaultName: string | undefined;
   // The security group of the instances' dynamic, outbound-only IP addresses.
-  private readonly machines: SecurityGroup;
+  private readonly instanceSecurityGroup: SecurityGroup;
 
   constructor(scope: Construct, id: string, props: RingProps) {
     super(scope, id);
     const { environment, region, network, imageOf } = props;
     const { vpcId } = network;
     this.nodes = new SecurityGroup(this, 'NodesGroup', { vpcId, name: 'ring nodes' });
-    this.machines = new SecurityGroup(this, 'MachinesGroup', { vpcId, name: 'ring-node machines' });
+    this.instanceSecurityGroup = new SecurityGroup(this, 'MachinesGroup', { vpcId, name: 'ring-node machines' });
     const { keyArn } = new RingKey(this, 'Key', { environment, region });
     this.members = region.ringNodes.map(
       (node) =>
@@ -73,7 +73,7 @@ export class Ring extends Construct {
           image: imageOf(node),
           keyArn,
           nodes: this.nodes,
-          machines: this.machines,
+          instanceSecurityGroup: this.instanceSecurityGroup,
           statements: configurationStatements({ environment, region }),
           volumeTags: backupTags(environment, region),
         }),
@@ -84,7 +84,7 @@ export class Ring extends Construct {
       ? new RingBackup(this, 'Backup', { environment, region, keyArn }).vaultName
       : undefined;
     this.allowReplication(props);
-    this.allowMachines(props);
+    this.allowInstances(props);
     if (isWitness(environment, region)) return;
     this.balancer = new TcpBalancer(this, 'Balancer', {
       environment,
@@ -101,7 +101,7 @@ export class Ring extends Construct {
   }
 
   /** The load balancer's security group. @throws RangeError in the witness region. */
-  get balancerGroup(): SecurityGroup {
+  get balancerSecurityGroup(): SecurityGroup {
     if (this.balancer === undefined) throw new RangeError(`${this.node.path} is a witness and has no load balancer`);
     return this.balancer.group;
   }
@@ -123,8 +123,8 @@ export class Ring extends Construct {
     }
   }
 
-  private allowMachines({ endpoints, logs }: RingProps): void {
-    const from = this.machines;
+  private allowInstances({ endpoints, logs }: RingProps): void {
+    const from = this.instanceSecurityGroup;
     allow(this, 'MachinesToEndpoints', { from, to: endpoints, port: HTTPS_PORT, reason: 'AWS API calls' });
     allow(this, 'MachinesToLogs', { from, to: logs, port: LOG_PORT, reason: 'log shipping' });
   }

@@ -8,7 +8,7 @@ import { type Environments, readEnvironments, readEnvironmentsWithoutImages } fr
 import { readImageComponents } from '../../regions/image-components.ts';
 import { readImagePatch } from '../../regions/image-patch.ts';
 import { NO_RECORDED_IMAGES, readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
-import { printRecordingCommit } from '../machine/not-baked.ts';
+import { printRecordingCommit } from '../instance/not-baked.ts';
 import {
   environmentsToSynthesize,
   REPORT_VARIABLE,

@@ -10,7 +10,7 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import { Box } from '../box/box.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { AccountEvents } from '../events/account-events.ts';
-import { InstanceRole } from '../machine/instance-role.ts';
+import { InstanceRole } from '../instance/instance-role.ts';
 import { stackRoleArn } from '../model/names.ts';
 import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { RegionEndpoints } from '../network/region-endpoints.ts';
@@ -98,7 +98,7 @@ export function importResources(
       const { groupId } =
         name === 'endpoints'
           ? required('VPC endpoints', firstOf(RegionEndpoints, constructs)).securityGroup
-          : serviceNamed(name).machines;
+          : serviceNamed(name).instanceSecurityGroup;
       return childOf(imports, `${name}Group`, (id) =>
         SecurityGroup.fromSecurityGroupId(imports, id, groupId, { allowAllOutbound: false }),
       );

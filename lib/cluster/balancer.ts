@@ -44,7 +44,7 @@ export interface BalancerProps {
   /** The public hosted zone for ACM's DNS validation. */
   readonly publicZoneId: string;
   /** The port on which the target instances listen. */
-  readonly machinesPort: number;
+  readonly instancePort: number;
   readonly deletionProtection: boolean;
   /** How long a deregistered instance may take to finish its requests. */
   readonly drainSeconds: number;
@@ -128,12 +128,12 @@ export class Balancer extends Construct {
     return { certificateArn, attachment };
   }
 
-  private addTargets(id: string, { vpcId, machinesPort, drainSeconds }: BalancerProps): CfnTargetGroup {
+  private addTargets(id: string, { vpcId, instancePort, drainSeconds }: BalancerProps): CfnTargetGroup {
     return new CfnTargetGroup(this, id, {
       vpcId,
       targetType: 'instance',
       protocol: 'HTTPS',
-      port: machinesPort,
+      port: instancePort,
       healthCheckProtocol: 'HTTPS',
       healthCheckPath: '/__lbheartbeat__',
       healthCheckIntervalSeconds: HEALTH_CHECK_INTERVAL_SECONDS,

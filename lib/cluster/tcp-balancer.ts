@@ -33,8 +33,8 @@ export interface TcpBalancerProps {
   /** The host name in the private hosted zone. */
   readonly host: InternalHost;
   readonly ports: readonly TcpPort[];
-  /** `machines` if an Auto Scaling group registers its instances, or else the targets' fixed IP addresses. */
-  readonly targets: 'machines' | readonly string[];
+  /** `instances` if an Auto Scaling group registers its instances, or else the targets' fixed IP addresses. */
+  readonly targets: 'instances' | readonly string[];
   /** Port and path of HTTP health checks. @default - a target is healthy when its port accepts connections */
   readonly health?: { readonly port: number; readonly path: string };
 }
@@ -105,7 +105,7 @@ export class TcpBalancer extends Construct {
       vpcId,
       protocol: 'TCP',
       port,
-      ...(targets === 'machines'
+      ...(targets === 'instances'
         ? { targetType: 'instance' }
         : { targetType: 'ip', targets: targets.map((address) => ({ id: address, port })) }),
       ...(health === undefined

@@ -3,7 +3,7 @@
 import { Construct } from 'constructs';
 import type { Environment, Region, TwoRegions } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { createMachineGroup } from '../machine/machine-group.ts';
+import { createInstanceGroup } from '../instance/instance-group.ts';
 import type { StartImage } from '../model/image/start-image.ts';
 import { HTTPS_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
@@ -29,13 +29,16 @@ export interface GeneratorsProps {
  */
 export class Generators extends Construct {
   /** The instances' security group. */
-  readonly machines: SecurityGroup;
+  readonly instanceSecurityGroup: SecurityGroup;
 
   constructor(scope: Construct, id: string, props: GeneratorsProps) {
     super(scope, id);
     const { environment, region, network, endpoints, image, size } = props;
-    this.machines = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'generator machines' });
-    const from = this.machines;
+    this.instanceSecurityGroup = new SecurityGroup(this, 'SecurityGroup', {
+      vpcId: network.vpcId,
+      name: 'generator machines',
+    });
+    const from = this.instanceSecurityGroup;
     allow(this, 'ToInternet', {
       from,
       to: INTERNET,
@@ -43,7 +46,7 @@ export class Generators extends Construct {
       reason: 'load test requests to the public endpoints',
     });
     allow(this, 'ToEndpoints', { from, to: endpoints, port: HTTPS_PORT, reason: 'SSM sessions' });
-    const group = createMachineGroup(this, 'Machines', {
+    const group = createInstanceGroup(this, 'Machines', {
       environment,
       role: 'generator',
       name: `generators of ${environment.name} in ${region.name}`,
@@ -53,7 +56,7 @@ export class Generators extends Construct {
       sessions: true,
       image,
       instanceType: size.instanceType,
-      securityGroup: this.machines,
+      securityGroup: this.instanceSecurityGroup,
       subnetIds: network.subnetIds('generator'),
       files: [],
       machinesMin: 0,

@@ -9,7 +9,7 @@ import { AssetHashType } from 'aws-cdk-lib/core';
 import { Construct } from 'constructs';
 import { componentArnIn, type ProjectComponent } from '../../regions/image-components.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { ProtectedRole } from '../machine/protected-role.ts';
+import { ProtectedRole } from '../instance/protected-role.ts';
 import { RELEASE_PARAMETERS } from '../model/image/component-document.ts';
 import {
   BAKE_LOG_PREFIX,

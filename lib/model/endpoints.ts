@@ -5,18 +5,18 @@
 import { ZONES_WITHOUT_SES_ENDPOINT } from '../../regions/aws-facts.ts';
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment, Region, TwoRegions, Zone } from '../../regions/schema.ts';
-import type { MachineRole } from './machine-role.ts';
+import type { ServerRole } from './server-role.ts';
 
 export interface EndpointRow {
   /** The last part of the endpoint's service name, for example `secretsmanager`. */
   readonly service: string;
   readonly kind: 'Interface' | 'Gateway';
-  readonly roles: readonly MachineRole[];
+  readonly roles: readonly ServerRole[];
   readonly reason: string;
 }
 
 /** The roles on which operators can open SSM sessions. */
-const SESSION_ROLES: readonly MachineRole[] = [
+const SESSION_ROLES: readonly ServerRole[] = [
   'webhead',
   'dbwriter',
   'tokenserver',
@@ -83,7 +83,7 @@ const KMS_ENDPOINT: EndpointRow = {
 export function endpointsOf(environment: Environment): readonly EndpointRow[] {
   const { recordSessions, isolateDbwriters } = environment.security ?? {};
   const rows = [...ENDPOINTS];
-  const add = (service: string, roles: readonly MachineRole[], reason: string) =>
+  const add = (service: string, roles: readonly ServerRole[], reason: string) =>
     rows.push({ service, kind: 'Interface', roles, reason });
   if (idpKeysInKms(environment).length > 0) rows.push(KMS_ENDPOINT);
   if (recordSessions) add('logs', SESSION_ROLES, 'SSM agents record sessions, and dbwriters write the journal');
@@ -103,6 +103,6 @@ export function endpointZones(service: string, region: Region, zones: TwoRegions
 }
 
 /** Whether a role reaches AWS by interface endpoints. */
-export function usesInterfaceEndpoints(role: MachineRole): boolean {
+export function usesInterfaceEndpoints(role: ServerRole): boolean {
   return ENDPOINTS.some(({ kind, roles }) => kind === 'Interface' && roles.includes(role));
 }

@@ -203,9 +203,9 @@ export function ringKeyAlias({ name }: Environment): string {
 }
 
 /** Identifies a stateful instance. The tag on its Elastic IP has the same value. */
-export const MACHINE_TAG = 'picl-idp:machine';
+export const INSTANCE_TAG = 'picl-idp:machine';
 
-/** Identifies an instance's data volume. `MACHINE_TAG` would be ambiguous, because the root volume has it too. */
+/** Identifies an instance's data volume. `INSTANCE_TAG` would be ambiguous, because the root volume has it too. */
 export const VOLUME_TAG = 'picl-idp:volume';
 /** On a Cassandra node's volumes and secret: the node's name. */
 export const NODE_TAG = 'picl-idp:ring-node';

@@ -4,7 +4,7 @@ export const HTTP_PORT = 80;
 export const HTTPS_PORT = 443;
 
 /** The services' HTTPS port. It is above 1024, so binding needs no privilege. */
-export const MACHINES_PORT = 8443;
+export const INSTANCE_PORT = 8443;
 
 /** Cassandra client connections, over TLS. */
 export const CQL_PORT = 9042;

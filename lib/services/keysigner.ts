@@ -7,9 +7,9 @@ import { readKeysignerConfig } from '../../app/services/keysigner/config.ts';
 import { idpKeysInKms, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
-import { checkedSettings } from '../machine/user-data.ts';
+import { checkedSettings } from '../instance/user-data.ts';
 import { accountsUrl, idpKeyAlias, internalName, type SecretName, secretReference } from '../model/names.ts';
-import { listenSettings } from './machine-settings.ts';
+import { listenSettings } from './instance-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
 import { signsInKms } from './signs-in-kms.ts';
 

@@ -10,8 +10,8 @@ import { balancerAddress, subnetCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { TcpBalancer } from '../cluster/tcp-balancer.ts';
-import { createMachineGroup, oldMachineFirst } from '../machine/machine-group.ts';
-import { checkedSettings } from '../machine/user-data.ts';
+import { createInstanceGroup, terminateOldFirst } from '../instance/instance-group.ts';
+import { checkedSettings } from '../instance/user-data.ts';
 import type { StartImage } from '../model/image/start-image.ts';
 import { HTTPS_PORT, INBOX_PORT, SMTP_PORT } from '../model/ports.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
@@ -57,13 +57,16 @@ export interface MailSinkProps {
  */
 export class MailSink extends Construct {
   /** The instance's security group. */
-  readonly machines: SecurityGroup;
-  readonly balancerGroup: SecurityGroup;
+  readonly instanceSecurityGroup: SecurityGroup;
+  readonly balancerSecurityGroup: SecurityGroup;
 
   constructor(scope: Construct, id: string, props: MailSinkProps) {
     super(scope, id);
     const { environment, region, network } = props;
-    this.machines = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'mail sink machines' });
+    this.instanceSecurityGroup = new SecurityGroup(this, 'SecurityGroup', {
+      vpcId: network.vpcId,
+      name: 'mail sink machines',
+    });
     const balancer = new TcpBalancer(this, 'Balancer', {
       environment,
       region,
@@ -74,31 +77,39 @@ export class MailSink extends Construct {
         { id: 'Smtp', port: SMTP_PORT },
         { id: 'Inbox', port: INBOX_PORT },
       ],
-      targets: 'machines',
+      targets: 'instances',
     });
-    this.balancerGroup = balancer.group;
-    this.addMachine(props, balancer.targetGroupArns);
+    this.balancerSecurityGroup = balancer.group;
+    this.addInstance(props, balancer.targetGroupArns);
     this.addRules(props);
   }
 
   private addRules({ environment, endpoints }: MailSinkProps): void {
-    const { machines, balancerGroup } = this;
+    const { instanceSecurityGroup, balancerSecurityGroup } = this;
     const reason = 'forwarded traffic and health checks';
-    allow(this, 'SmtpToSink', { from: balancerGroup, to: machines, port: SMTP_PORT, reason });
-    allow(this, 'InboxToSink', { from: balancerGroup, to: machines, port: INBOX_PORT, reason });
-    allow(this, 'SinkToEndpoints', { from: machines, to: endpoints, port: HTTPS_PORT, reason: 'SSM sessions' });
+    allow(this, 'SmtpToSink', { from: balancerSecurityGroup, to: instanceSecurityGroup, port: SMTP_PORT, reason });
+    allow(this, 'InboxToSink', { from: balancerSecurityGroup, to: instanceSecurityGroup, port: INBOX_PORT, reason });
+    allow(this, 'SinkToEndpoints', {
+      from: instanceSecurityGroup,
+      to: endpoints,
+      port: HTTPS_PORT,
+      reason: 'SSM sessions',
+    });
     for (const region of servingRegions(environment)) {
       allow(this, `DbwritersOf${region.name}`, {
         from: { cidr: kindCidr(region, 'dbwriter') },
-        to: balancerGroup,
+        to: balancerSecurityGroup,
         port: SMTP_PORT,
         reason: `test emails from the dbwriters in ${region.name}`,
       });
     }
   }
 
-  private addMachine({ environment, region, network, image }: MailSinkProps, targetGroupArns: readonly string[]): void {
-    const group = createMachineGroup(this, 'Machine', {
+  private addInstance(
+    { environment, region, network, image }: MailSinkProps,
+    targetGroupArns: readonly string[],
+  ): void {
+    const group = createInstanceGroup(this, 'Machine', {
       environment,
       role: 'mail-sink',
       name: `mail sink of ${environment.name} in ${region.name}`,
@@ -106,14 +117,14 @@ export class MailSink extends Construct {
       sessions: true,
       image,
       instanceType: INSTANCE_TYPE,
-      securityGroup: this.machines,
+      securityGroup: this.instanceSecurityGroup,
       subnetIds: network.subnetIds('generator'),
       files: [{ name: 'mail-sink', settings: checkedSettings(readMailSinkConfig, SETTINGS) }],
       machinesMin: 1,
       machinesMax: 1,
       targetGroupArns,
       // Terminate the old instance first, because two sinks would each receive only half of the email.
-      updatePolicy: oldMachineFirst(),
+      updatePolicy: terminateOldFirst(),
     });
     acknowledge(group, { 'AwsSolutions-AS3': 'The load test report shows any missing email.' });
   }

@@ -1,7 +1,7 @@
 /** Permissions and settings for sending email through SES and reading bounce and complaint notifications. */
 
 import type { Environment, Region } from '../../regions/schema.ts';
-import type { Settings } from '../machine/user-data.ts';
+import type { Settings } from '../instance/user-data.ts';
 import { bounceQueueName, queueArn } from '../model/names.ts';
 import { allowed, type PolicyStatement } from '../model/policy.ts';
 

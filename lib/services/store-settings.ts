@@ -11,7 +11,7 @@ import {
 } from '../model/names.ts';
 import { MYSQL_PORT } from '../model/ports.ts';
 import type { AuroraEndpoints } from '../mysql/aurora.ts';
-import { LOAD_TEST_CONFIRMATIONS_PER_ADDRESS, ringSettings } from './machine-settings.ts';
+import { LOAD_TEST_CONFIRMATIONS_PER_ADDRESS, ringSettings } from './instance-settings.ts';
 
 const PREFIXES = { webhead: 'WEBHEAD', dbwriter: 'DBWRITER', tokenserver: 'TOKENSERVER' } as const;
 type StoreRole = keyof typeof PREFIXES;

@@ -4,10 +4,10 @@ import { readSyncstorageConfig } from '../../app/services/syncstorage/config.ts'
 import { otherSyncNode, type Sync } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
-import { checkedSettings } from '../machine/user-data.ts';
+import { checkedSettings } from '../instance/user-data.ts';
 import { SYNC_DATABASE, secretReference } from '../model/names.ts';
 import { MYSQL_PORT } from '../model/ports.ts';
-import { listenSettings } from './machine-settings.ts';
+import { listenSettings } from './instance-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
 
 /** Leaves room for the load balancer's idle connections. Evicting one can cause a 502, after which Firefox backs off. */

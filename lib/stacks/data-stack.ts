@@ -48,7 +48,7 @@ export class DataStack extends RegionStack {
       region,
       network: networkStack.network,
       endpoints: networkStack.endpoints.securityGroup,
-      logs: logsStack?.routers.balancerGroup ?? { cidr: kindCidr(primaryRegion(environment), 'logRouter') },
+      logs: logsStack?.routers.balancerSecurityGroup ?? { cidr: kindCidr(primaryRegion(environment), 'logRouter') },
       imageOf: (ringNode) => ringImage(images, { environment, ringNode }),
     });
   }

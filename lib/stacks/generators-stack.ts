@@ -36,13 +36,13 @@ export class GeneratorsStack extends RegionStack {
     const generators = new Generators(this, 'Generators', { ...commonProps, size });
     const sink = new MailSink(this, 'MailSink', commonProps);
     allow(this, 'GeneratorsToInbox', {
-      from: generators.machines,
-      to: sink.balancerGroup,
+      from: generators.instanceSecurityGroup,
+      to: sink.balancerSecurityGroup,
       port: INBOX_PORT,
       reason: 'reading test emails',
     });
-    const toLogs = { to: logsStack.routers.balancerGroup, port: LOG_PORT, reason: 'log shipping' };
-    allow(this, 'GeneratorsToLogs', { from: generators.machines, ...toLogs });
-    allow(this, 'SinkToLogs', { from: sink.machines, ...toLogs });
+    const toLogs = { to: logsStack.routers.balancerSecurityGroup, port: LOG_PORT, reason: 'log shipping' };
+    allow(this, 'GeneratorsToLogs', { from: generators.instanceSecurityGroup, ...toLogs });
+    allow(this, 'SinkToLogs', { from: sink.instanceSecurityGroup, ...toLogs });
   }
 }

@@ -41,7 +41,7 @@ export class LogsStack extends RegionStack {
       daysKept: search.daysKept,
       archiveName: archive?.bucketName,
     });
-    const routers = this.routers.machines;
+    const routers = this.routers.instanceSecurityGroup;
     if (primaryLogs === undefined) {
       const domain = new SearchDomain(this, 'Search', { environment, region, network, size: search, routers });
       this.searchEndpoint = domain.endpoint;

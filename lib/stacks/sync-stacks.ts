@@ -80,15 +80,15 @@ export class SyncStack extends RegionStack {
       plan: syncstoragePlan(environment, sync, aurora.endpoints.writer),
       size: sync,
     });
-    const { machines, balancer, plan } = this.syncstorage;
+    const { instanceSecurityGroup, balancer, plan } = this.syncstorage;
     allow(this.syncstorage, 'MachinesToLogs', {
-      from: machines,
-      to: logsStack.routers.balancerGroup,
+      from: instanceSecurityGroup,
+      to: logsStack.routers.balancerSecurityGroup,
       port: LOG_PORT,
       reason: 'log shipping',
     });
     allow(this.syncstorage, 'MachinesToMysql', {
-      from: machines,
+      from: instanceSecurityGroup,
       to: aurora.securityGroup,
       port: MYSQL_PORT,
       reason: 'SQL reads and writes',

@@ -12,7 +12,7 @@ import { explain } from '../../app/platform/text/explain.ts';
 import { TARGET_UTILIZATION } from '../../cli/cost/assumptions.ts';
 import { priceEnvironment, withoutSync } from '../../cli/cost/price-environment.ts';
 import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
-import { usableVcpus } from '../../lib/model/machine-role.ts';
+import { usableVcpus } from '../../lib/model/server-role.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { servingStore, twoRegionsOf } from '../../regions/derived.ts';

@@ -15,7 +15,7 @@ function stackWith(options: Partial<BalancerProps>): Stack {
     vpcId: 'vpc-1',
     domainNames: ['accounts.idp.example.org', 'us-east-1.accounts.idp.example.org'],
     publicZoneId: 'Z0PROD789ABCDEFGHIJK',
-    machinesPort: 8443,
+    instancePort: 8443,
     deletionProtection: true,
     drainSeconds: 30,
     ...options,

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readWebheadConfig } from '../../../app/services/webhead/config.ts';
 import { readUserData } from '../../../cli/topology/user-data.ts';
-import { encodedUserData, textSettings, userData } from '../../../lib/machine/user-data.ts';
+import { encodedUserData, textSettings, userData } from '../../../lib/instance/user-data.ts';
 import { dbwriterPlan } from '../../../lib/services/dbwriter.ts';
 import { keysignerPlan } from '../../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../../lib/services/tokenserver.ts';

@@ -2,16 +2,16 @@
 
 import { expect, test } from '@jest/globals';
 import { extractScript } from '../../../cli/topology/user-data.ts';
-import { createMachineGroup } from '../../../lib/machine/machine-group.ts';
-import type { MachineRole } from '../../../lib/model/machine-role.ts';
+import { createInstanceGroup } from '../../../lib/instance/instance-group.ts';
+import type { ServerRole } from '../../../lib/model/server-role.ts';
 import { SecurityGroup } from '../../../lib/network/security-group.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { DEV, IMAGE, onlyIn, PROD, regionOf, stackIn } from '../../support/construct-stack.ts';
 
 /** Returns the user data lines of an instance that has no role settings. */
-function scriptIn(environment: Environment, role: MachineRole) {
+function scriptIn(environment: Environment, role: ServerRole) {
   const stack = stackIn(environment, regionOf(environment, 0));
-  createMachineGroup(stack, 'Machines', {
+  createInstanceGroup(stack, 'Machines', {
     environment,
     role,
     name: role,

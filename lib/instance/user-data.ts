@@ -3,7 +3,7 @@
 import { Fn, Token, Tokenization } from 'aws-cdk-lib';
 import { CfnParameter } from 'aws-cdk-lib/aws-ssm';
 import type { Construct } from 'constructs';
-import { type MachineRole, unitOf } from '../model/machine-role.ts';
+import { type ServerRole, unitOf } from '../model/server-role.ts';
 
 export type Settings = Readonly<Record<string, string>>;
 
@@ -15,7 +15,7 @@ export interface SettingsFile {
 }
 
 export interface UserDataOptions {
-  readonly role: MachineRole;
+  readonly role: ServerRole;
   /** Settings files for the role's unit and its dependencies. They contain no secrets. */
   readonly files: readonly SettingsFile[];
   /** The systemd timers to start. @default - none */

@@ -2,15 +2,15 @@
 
 import { hasGenerators, isSignUpOpen } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
-import type { Settings } from '../machine/user-data.ts';
+import type { Settings } from '../instance/user-data.ts';
 import { secretReference } from '../model/names.ts';
-import { CQL_PORT, MACHINES_PORT } from '../model/ports.ts';
+import { CQL_PORT, INSTANCE_PORT } from '../model/ports.ts';
 
 /** A service's listen address and the TLS certificate that its instance generates at boot. */
 export function listenSettings(role: string): Record<string, string | number> {
   return {
     [`${role}_LISTEN_HOST`]: '0.0.0.0',
-    [`${role}_PORT`]: MACHINES_PORT,
+    [`${role}_PORT`]: INSTANCE_PORT,
     [`${role}_TLS_CERTIFICATE_FILE`]: '/run/picl-idp/tls/certificate.pem',
     [`${role}_TLS_PRIVATE_KEY_FILE`]: '/run/picl-idp/tls/private-key.pem',
   };

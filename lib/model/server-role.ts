@@ -5,7 +5,7 @@
  * accounts. A `ring-node` runs Cassandra. `generator` and `mail-sink` are for load tests. A `box` runs all
  * services.
  */
-export type MachineRole =
+export type ServerRole =
   | 'webhead'
   | 'keysigner'
   | 'dbwriter'
@@ -18,7 +18,7 @@ export type MachineRole =
   | 'box';
 
 /** These services run one process, which does most of its work on one thread. */
-const SINGLE_THREADED_ROLES: readonly string[] = ['dbwriter', 'tokenserver', 'syncstorage'] satisfies MachineRole[];
+const SINGLE_THREADED_ROLES: readonly string[] = ['dbwriter', 'tokenserver', 'syncstorage'] satisfies ServerRole[];
 
 /** The number of an instance's vCPUs that a role's service can keep busy. */
 export function usableVcpus(role: string, vcpus: number): number {
@@ -26,6 +26,6 @@ export function usableVcpus(role: string, vcpus: number): number {
 }
 
 /** The systemd unit that runs a role's service. */
-export function unitOf(role: MachineRole): string {
+export function unitOf(role: ServerRole): string {
   return `picl-idp-${role}.service`;
 }

@@ -3,20 +3,20 @@
 import { expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
 import { extractScript } from '../../../cli/topology/user-data.ts';
-import { StatefulMachine, type StatefulMachineProps } from '../../../lib/machine/stateful-machine.ts';
+import { StatefulInstance, type StatefulInstanceProps } from '../../../lib/instance/stateful-instance.ts';
 import { SecurityGroup } from '../../../lib/network/security-group.ts';
 import { DEV, IMAGE, onlyIn, regionOf, resourcesIn, stackIn } from '../../support/construct-stack.ts';
 
 const region = regionOf(DEV, 0);
 
-function createInstance(options: Partial<StatefulMachineProps>): {
-  readonly machine: StatefulMachine;
+function createInstance(options: Partial<StatefulInstanceProps>): {
+  readonly machine: StatefulInstance;
   readonly stack: Stack;
 } {
   const [zone] = region.zones;
   if (zone === undefined) throw new Error('dev must have one region with one zone');
   const stack = stackIn(DEV, region);
-  const machine = new StatefulMachine(stack, 'Machine', {
+  const machine = new StatefulInstance(stack, 'Machine', {
     environment: DEV,
     region,
     zone,

@@ -5,10 +5,10 @@
 
 import { readLogAgentConfig } from '../../app/host/log-agent/config.ts';
 import type { Environment } from '../../regions/schema.ts';
-import type { MachineRole } from '../model/machine-role.ts';
 import { internalName, secretReference } from '../model/names.ts';
 import type { PolicyStatement } from '../model/policy.ts';
 import { LOG_PORT } from '../model/ports.ts';
+import type { ServerRole } from '../model/server-role.ts';
 import { readsSecrets } from '../services/reads-secrets.ts';
 import { checkedSettings, type SettingsFile } from './user-data.ts';
 
@@ -17,7 +17,7 @@ const AGENT = 'log-agent';
 interface LogAgentOptions {
   readonly environment: Environment;
   readonly regionName: string;
-  readonly role: MachineRole;
+  readonly role: ServerRole;
 }
 
 /** Returns the agent's settings file, or nothing if the environment has no log routers. */

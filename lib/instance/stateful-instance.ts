@@ -8,22 +8,22 @@ import type { Environment, Region, Zone } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { keyValues } from '../key-values.ts';
 import type { StartImage } from '../model/image/start-image.ts';
-import type { MachineRole } from '../model/machine-role.ts';
-import { ELASTIC_ADDRESS_TAG, ec2Arn, MACHINE_TAG, VOLUME_TAG } from '../model/names.ts';
+import { ELASTIC_ADDRESS_TAG, ec2Arn, INSTANCE_TAG, VOLUME_TAG } from '../model/names.ts';
 import { allowed, type Condition, type PolicyStatement } from '../model/policy.ts';
+import type { ServerRole } from '../model/server-role.ts';
 import type { SecurityGroup } from '../network/security-group.ts';
 import { retainWith } from '../retention.ts';
+import { terminateOldFirst } from './instance-group.ts';
 import { InstanceRole } from './instance-role.ts';
 import { createLaunchTemplate } from './launch-template.ts';
 import { sendsLogs } from './log-agent.ts';
-import { oldMachineFirst } from './machine-group.ts';
 import { checkedSettings, type Settings, type SettingsFile } from './user-data.ts';
 
 const HEALTH_CHECK_GRACE_SECONDS = 300;
 /** How long a new instance waits to attach the volume, which the previous instance may hold while it shuts down. */
 const ATTACH_WAIT_MS_MAX = 600_000;
 
-export interface StatefulMachineProps {
+export interface StatefulInstanceProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly zone: Zone;
@@ -32,7 +32,7 @@ export interface StatefulMachineProps {
    * with it.
    */
   readonly name: string;
-  readonly role: MachineRole;
+  readonly role: ServerRole;
   readonly subnetId: string;
   readonly image: StartImage;
   readonly instanceType: string;
@@ -73,11 +73,11 @@ export interface StatefulMachineProps {
  * volume cannot change zones, so the instance is down during a zone outage. A deploy that replaces the instance
  * terminates it first. There is no termination protection, because a termination causes only brief downtime.
  */
-export class StatefulMachine extends Construct {
+export class StatefulInstance extends Construct {
   readonly groupName: string;
   private readonly address: CfnEIP | undefined;
 
-  constructor(scope: Construct, id: string, props: StatefulMachineProps) {
+  constructor(scope: Construct, id: string, props: StatefulInstanceProps) {
     super(scope, id);
     const volume = this.addVolume(props);
     this.address = props.elasticAddress === true ? this.addElasticAddress(props) : undefined;
@@ -93,7 +93,7 @@ export class StatefulMachine extends Construct {
       sessions: true,
       environment: props.environment,
     });
-    const group = this.addMachine(props, role.profileArn);
+    const group = this.addInstance(props, role.profileArn);
     // The instance needs these resources at boot.
     group.node.addDependency(role, ...persistentResources, ...(props.after ?? []));
     this.groupName = group.ref;
@@ -106,7 +106,7 @@ export class StatefulMachine extends Construct {
     return this.address.attrPublicIp;
   }
 
-  private addVolume(props: StatefulMachineProps): CfnVolume {
+  private addVolume(props: StatefulInstanceProps): CfnVolume {
     const { environment, zone, volumeGiB, keyArn, volumeTags } = props;
     const volume = new CfnVolume(this, 'Volume', {
       availabilityZone: zone.name,
@@ -120,14 +120,14 @@ export class StatefulMachine extends Construct {
     return volume;
   }
 
-  private addElasticAddress(props: StatefulMachineProps): CfnEIP {
+  private addElasticAddress(props: StatefulInstanceProps): CfnEIP {
     const tags = keyValues({ Name: nameTagValue(props), [ELASTIC_ADDRESS_TAG]: lookupTagValue(props) });
     const address = new CfnEIP(this, 'Address', { domain: 'vpc', tags });
     retainWith(props.environment, address);
     return address;
   }
 
-  private addMachine(props: StatefulMachineProps, profileArn: string): CfnAutoScalingGroup {
+  private addInstance(props: StatefulInstanceProps, profileArn: string): CfnAutoScalingGroup {
     const { environment, zone, role, keyArn, replacedBy, targetGroupArns } = props;
     const template = createLaunchTemplate(this, 'Template', {
       environment,
@@ -145,7 +145,7 @@ export class StatefulMachine extends Construct {
         ],
         timers: props.timers ?? [],
       },
-      tags: { [MACHINE_TAG]: lookupTagValue(props) },
+      tags: { [INSTANCE_TAG]: lookupTagValue(props) },
       detailedMonitoring: environment.keepsData,
       ...(keyArn === undefined ? {} : { kmsKeyId: keyArn }),
       // The instance needs a temporary public address to call EC2 until it has associated its Elastic IP.
@@ -171,13 +171,13 @@ export class StatefulMachine extends Construct {
       ],
     });
     // Terminate the old instance before launching the new one, because only one instance can attach the volume.
-    if (replacedBy === 'deploy') group.cfnOptions.updatePolicy = oldMachineFirst(props.pauseMinutes);
+    if (replacedBy === 'deploy') group.cfnOptions.updatePolicy = terminateOldFirst(props.pauseMinutes);
     return group;
   }
 }
 
 /** The value of the Name tag. */
-function nameTagValue({ environment, name }: StatefulMachineProps): string {
+function nameTagValue({ environment, name }: StatefulInstanceProps): string {
   return `${environment.name} ${name}`;
 }
 
@@ -185,11 +185,11 @@ function nameTagValue({ environment, name }: StatefulMachineProps): string {
  * The tag value by which an instance finds its volume and Elastic IP. The value includes the environment name, because
  * several environments may share an account and zone.
  */
-function lookupTagValue({ environment, name }: StatefulMachineProps): string {
+function lookupTagValue({ environment, name }: StatefulInstanceProps): string {
   return `${environment.name}/${name}`;
 }
 
-function attachSettings(props: StatefulMachineProps): Settings {
+function attachSettings(props: StatefulInstanceProps): Settings {
   return checkedSettings(readAttachConfig, {
     ATTACH_REGION: props.region.name,
     ATTACH_VOLUME_TAG: `${VOLUME_TAG}=${lookupTagValue(props)}`,
@@ -202,7 +202,7 @@ function attachSettings(props: StatefulMachineProps): Settings {
 }
 
 /** Permissions to attach the volume and the Elastic IP to this instance only. */
-function attachStatements(props: StatefulMachineProps, elasticAddress: CfnEIP | undefined) {
+function attachStatements(props: StatefulInstanceProps, elasticAddress: CfnEIP | undefined) {
   const { environment, region, keyArn } = props;
   // Match by tag, because a lost volume can be replaced outside CloudFormation.
   const hasVolumeTag = { StringEquals: { [`aws:ResourceTag/${VOLUME_TAG}`]: lookupTagValue(props) } };
@@ -226,7 +226,7 @@ function attachStatements(props: StatefulMachineProps, elasticAddress: CfnEIP | 
   ];
 }
 
-function elasticIpStatements(props: StatefulMachineProps, { attrAllocationId }: CfnEIP): readonly PolicyStatement[] {
+function elasticIpStatements(props: StatefulInstanceProps, { attrAllocationId }: CfnEIP): readonly PolicyStatement[] {
   const { environment, region } = props;
   const address = ec2Arn(environment, region, `elastic-ip/${attrAllocationId}`);
   return [
@@ -238,12 +238,12 @@ function elasticIpStatements(props: StatefulMachineProps, { attrAllocationId }: 
 
 /** Allows an instance to attach a resource only to itself. A tag from the launch template identifies the instance. */
 export function attachesToItself(
-  { environment, region, name }: Pick<StatefulMachineProps, 'environment' | 'region' | 'name'>,
+  { environment, region, name }: Pick<StatefulInstanceProps, 'environment' | 'region' | 'name'>,
   action: string,
   resourceArn: string,
   condition?: Condition,
 ): readonly PolicyStatement[] {
-  const hasInstanceTag = { StringEquals: { [`aws:ResourceTag/${MACHINE_TAG}`]: `${environment.name}/${name}` } };
+  const hasInstanceTag = { StringEquals: { [`aws:ResourceTag/${INSTANCE_TAG}`]: `${environment.name}/${name}` } };
   return [
     allowed([action], [resourceArn], condition),
     allowed([action], [ec2Arn(environment, region, 'instance/*')], hasInstanceTag),
@@ -254,7 +254,7 @@ function nagSuppressions({
   environment,
   region,
   elasticAddress,
-}: StatefulMachineProps): Readonly<Record<string, string>> {
+}: StatefulInstanceProps): Readonly<Record<string, string>> {
   const interfaceFinding = `AwsSolutions-IAM5[Resource::${ec2Arn(environment, region, 'network-interface/*')}]`;
   return {
     'CloudFormation-Validate::W3010': 'A volume cannot change zones, so its zone is fixed in the configuration.',

@@ -3,8 +3,8 @@
 import { expect, test } from '@jest/globals';
 import { Annotations, Match } from 'aws-cdk-lib/assertions';
 import { extractScript } from '../../../cli/topology/user-data.ts';
-import { createLaunchTemplate } from '../../../lib/machine/launch-template.ts';
-import type { Settings } from '../../../lib/machine/user-data.ts';
+import { createLaunchTemplate } from '../../../lib/instance/launch-template.ts';
+import type { Settings } from '../../../lib/instance/user-data.ts';
 import type { KnownSettings } from '../../../regions/schema.ts';
 import { DEV, IMAGE, onlyIn, regionOf, stackIn } from '../../support/construct-stack.ts';
 

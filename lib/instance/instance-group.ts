@@ -5,7 +5,7 @@ import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
 import type { StartImage } from '../model/image/start-image.ts';
-import type { MachineRole } from '../model/machine-role.ts';
+import type { ServerRole } from '../model/server-role.ts';
 import type { SecurityGroup } from '../network/security-group.ts';
 import { InstanceRole, type InstanceRoleProps } from './instance-role.ts';
 import { createLaunchTemplate } from './launch-template.ts';
@@ -15,10 +15,10 @@ import type { SettingsFile } from './user-data.ts';
 /** The health check grace period: twice the time from an instance's launch to its first response. */
 const GRACE_SECONDS = 180;
 
-interface MachineGroupProps extends InstanceRoleProps {
+interface InstanceGroupProps extends InstanceRoleProps {
   readonly environment: Environment;
   /** The service that the instances run. It is also part of their Name tag. */
-  readonly role: MachineRole;
+  readonly role: ServerRole;
   readonly image: StartImage;
   readonly instanceType: string;
   readonly securityGroup: SecurityGroup;
@@ -42,7 +42,7 @@ interface MachineGroupProps extends InstanceRoleProps {
  * Resources, in `scope`: an IAM role (`Role`), a launch template (`Template`) and an Auto Scaling group (`id`).
  * Failure behavior: an unhealthy instance is replaced in any of the group's zones.
  */
-export function createMachineGroup(scope: Construct, id: string, props: MachineGroupProps): CfnAutoScalingGroup {
+export function createInstanceGroup(scope: Construct, id: string, props: InstanceGroupProps): CfnAutoScalingGroup {
   const { environment, role, name, statements, sessions, targetGroupArns, updatePolicy } = props;
   const { profileArn } = new InstanceRole(scope, 'Role', {
     name,
@@ -79,7 +79,7 @@ export function createMachineGroup(scope: Construct, id: string, props: MachineG
  * An update policy for singleton groups, which terminates the old instance before launching the new one.
  * @param pauseMinutes how long the deploy then waits for the service to start. It does not check the instance's health.
  */
-export function oldMachineFirst(pauseMinutes = 1): CfnUpdatePolicy {
+export function terminateOldFirst(pauseMinutes = 1): CfnUpdatePolicy {
   return {
     autoScalingRollingUpdate: {
       minInstancesInService: 0,
