@@ -1,7 +1,7 @@
 /** Builds the `cdk bootstrap` command that creates or updates our bootstrap. */
 
-import { BOOTSTRAP_QUALIFIER } from '../../lib/model/app-protocol.ts';
 import { quoteForShell } from '../../app/platform/text/format.ts';
+import { BOOTSTRAP_QUALIFIER } from '../../lib/model/app-protocol.ts';
 import { cdkSettingsFiles, readOptionalJson } from '../project/root.ts';
 import { ADMIN_POLICY, type Bootstrap, bootstrapQualifier, isRestricted, QUALIFIER_KEY } from './bootstrap.ts';
 import { parameterOf, TOOLKIT_STACK } from './bootstrap-stack.ts';
