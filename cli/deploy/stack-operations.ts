@@ -106,10 +106,11 @@ async function readGroupNames(stack: StackLocation): Promise<readonly string[]> 
   return groups.flatMap(({ PhysicalResourceId }) => PhysicalResourceId || []);
 }
 
+/** A failure of Auto Scaling's API must not keep an update from being canceled, so it counts as no refresh. */
 async function readActiveRefreshes(stack: StackLocation): Promise<readonly InstanceRefresh[]> {
   const refreshes: InstanceRefresh[] = [];
   for (const group of await readGroupNames(stack)) {
-    const refresh = await readActiveRefresh(stack.region, group);
+    const refresh = await readActiveRefresh(stack.region, group).catch(() => undefined);
     if (refresh !== undefined) refreshes.push(refresh);
   }
   return refreshes;
