@@ -7,7 +7,10 @@ import { ClusterRefused } from '../../../app/platform/concurrency/wait-for-condi
 import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import type { Output } from '../../../app/platform/terminal/output.ts';
 import { listPendingMigrations, migrateCassandra } from '../../../app/storage/cassandra/migrate.ts';
+import { security } from '../../../app/storage/cassandra/migrations/0008-security.ts';
+import { migrationTitle } from '../../../app/storage/cassandra/migrations/list.ts';
 import { enableSecurity, isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
+import { OLDEST_VERSION, OLDEST_VERSION_COMMIT } from '../../../regions/oldest-version.ts';
 import { processLabel } from '../../project/this-process.ts';
 import { findNodesWithoutHeartbeat } from './alive.ts';
 import { assertSingleMajorVersion } from './major-version.ts';
@@ -31,6 +34,7 @@ export async function migrateAndPrint(
   const target = await openTarget({ environment, ring, contact });
   const migrations = await migrate(target, {
     dryRun,
+    isOnAws: ring === undefined,
     onProgress: (line) => {
       if (!json) output.log(line);
     },
@@ -43,13 +47,19 @@ export async function migrateAndPrint(
 
 async function migrate(
   target: ClusterTarget,
-  { dryRun, onProgress }: { dryRun: boolean; onProgress: (line: string) => void },
+  { dryRun, isOnAws, onProgress }: { dryRun: boolean; isOnAws: boolean; onProgress: (line: string) => void },
 ): Promise<readonly string[]> {
   const { plan, contact, login } = target;
   const session = await openCqlSession(contact, await login('operator'));
   try {
+    const pending = await listPendingMigrations(session);
+    // Such a cluster's services would stop opening it once account security is enabled.
+    if (isOnAws && pending.includes(migrationTitle(security)))
+      throw new ClusterRefused(
+        `the schema of ${plan.name} is older than that of ${OLDEST_VERSION}: first deploy that version (commit ${OLDEST_VERSION_COMMIT})`,
+      );
     const securitySteps = (await isSecurityEnabled(session)) ? [] : ['enable-account-security'];
-    if (dryRun) return [...(await listPendingMigrations(session)), ...securitySteps];
+    if (dryRun) return [...pending, ...securitySteps];
     // A migration waits for schema agreement on every node, so it would stall halfway if a node were down.
     const downNodes = await findNodesWithoutHeartbeat(session, { nodes: plan.nodes, clock: systemClock });
     if (downNodes.length > 0) {
