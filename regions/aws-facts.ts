@@ -14,8 +14,6 @@ interface RegionFacts {
    * Whether the region supports `AWS::Budgets::Budget`. Check with `aws cloudformation describe-type`. @default true
    */
   readonly hasBudgets?: boolean;
-  /** Ignored, because all regions support subnet CIDR reservations. It is kept so that older entries still compile. */
-  readonly hasSubnetReservations?: boolean;
 }
 
 /** Check with `aws ec2 describe-availability-zones` and `aws ec2 describe-managed-prefix-lists`. */

@@ -1,7 +1,4 @@
-/**
- * Schemas of the dbwriter commands that change an account's email address. They are not fields of a password change,
- * because an older dbwriter would drop the address and store a password that works with neither address.
- */
+/** Schemas of the dbwriter commands that change an account's email address. */
 
 import * as z from 'zod';
 import { securityRejections } from './security-commands.ts';

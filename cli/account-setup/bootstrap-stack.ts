@@ -7,7 +7,7 @@ import { readParameter } from '../aws/ssm-parameter.ts';
 
 /** As `toolkitStackName` in cdk.json. */
 export const TOOLKIT_STACK = 'picl-idp-bootstrap';
-/** The CDK's default bootstrap stack, which earlier releases used. */
+/** The CDK's default bootstrap stack. */
 const DEFAULT_TOOLKIT_STACK = 'CDKToolkit';
 /** CloudFormation throttles these calls early. */
 const ATTEMPTS_MAX = 10;

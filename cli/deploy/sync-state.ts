@@ -61,7 +61,7 @@ export function recordedSyncNode({ syncNodes, syncNode, syncSchema }: DeployReco
   return { schema, registration: syncNode === url ? 'done' : 'unknown' };
 }
 
-/** A single node is recorded in the fields that earlier releases read and write. */
+/** The stored format has its own fields for a single node. */
 export function syncRecordFields(syncNodes: SyncNodeStates): DeployRecord {
   const entries = Object.entries(syncNodes);
   if (entries.length > 1) return { syncNodes, syncNode: undefined, syncSchema: undefined };

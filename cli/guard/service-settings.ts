@@ -34,7 +34,7 @@ export function refusedSettingChanges(stackSets: BeforeAfter): readonly Refusal[
   ];
 }
 
-/** Returns the user data as text. The rules do not parse all of it, because it may come from any earlier release. */
+/** Returns the user data as text. The rules do not parse all of it, because it may come from another release. */
 export function scriptOf({ resource }: StackResource): string {
   return extractScript(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']) ?? '';
 }

@@ -1,6 +1,5 @@
 /** Gets and opens the existing user's password reset links, without setting a password. */
 
-import { explain } from '../../app/platform/text/explain.ts';
 import { checkLinkPage } from '../../app/probe/checks/browser.ts';
 import { CheckError } from '../../app/probe/checks/checklist.ts';
 import { clientOf } from '../../app/probe/checks/tokens.ts';
@@ -22,7 +21,6 @@ export interface HeldLink {
   readonly url: string;
   /** By this host's clock. */
   readonly expiresAt: number;
-  isUsedUp?: boolean;
 }
 
 export async function createResetLink({ operator, email }: SmokeTarget): Promise<string> {
@@ -54,18 +52,11 @@ export async function openHeldLink(target: SmokeTarget, link: HeldLink): Promise
   await checkLinkPage(target, link.url, 'reset');
   if (Date.now() > link.expiresAt - EXPIRY_MARGIN_MS)
     throw new CheckError('skipped', 'the link has expired, so only its page was loaded');
-  if (link.isUsedUp) throw new CheckError('skipped', 'this release accepts a link once, so only its page was loaded');
   return (await clientOf(target).forgotStatus(secretsOf(link.url).token)).tries;
 }
 
 /** Spends one of the link's three tries, and revokes the account's earlier token for a password reset. */
 export async function sendHeldCode(target: SmokeTarget, link: HeldLink): Promise<void> {
-  const client = clientOf(target);
   const { token, code } = secretsOf(link.url);
-  await client.startReset(token, code, { keep: true });
-  // A rollback can restore a release that ignores `keep`.
-  link.isUsedUp = await client.forgotStatus(token).then(
-    () => false,
-    (error: unknown) => explain(error).includes('returned 401'),
-  );
+  await clientOf(target).startReset(token, code, { keep: true });
 }

@@ -18,7 +18,7 @@ const START_SERVICE = /^systemctl enable --now (picl-idp-([a-z-]+)\.service)$/;
 const START_SIDECARS = /^systemctl enable --now --no-block ((?: ?picl-idp-[a-z-]+\.(?:service|timer))+)$/;
 
 /**
- * Extracts the script from a launch template, which stores a list of lines or, in older commits, one string.
+ * Extracts the script from a launch template, which stores a list of lines.
  * Cross-stack values are written as `<STACK:OUTPUT>`, and the values of SSM parameters as `<LOGICAL-ID>`.
  * @returns undefined if the script contains any other intrinsic function.
  */

@@ -46,10 +46,7 @@ export async function nodesWithoutTokens(session: Pick<CqlSession, 'read'>): Pro
     .map(({ address }) => String(address));
 }
 
-/**
- * Reports two nodes with the same token. On older AMIs, nodes that started concurrently chose the same tokens. One node
- * then owns the tokens, and the other has no data.
- */
+/** Reports two nodes with the same token. One of them then owns it, and the other has no data. */
 function findDuplicateTokens(rows: Awaited<ReturnType<CqlSession['read']>>): readonly LocationError[] {
   const ownerByToken = new Map<string, string>();
   for (const { address, tokens } of rows) {

@@ -4,9 +4,6 @@
  *
  * The access token of a password history session has the claim `password_history_at`. The token server copies it into
  * the Sync token, and the storage service requires it on its password history routes.
- *
- * An earlier release treats a password history session as an ordinary one, and issues tokens without the claim. It does
- * not limit a pairing session's routes.
  */
 
 import { MINUTE_MS } from '../../platform/durations.ts';

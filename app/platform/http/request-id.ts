@@ -58,7 +58,7 @@ export function assignRequestIds(app: FastifyInstance): void {
   app.addHook('onResponse', (request, _reply, done) => enterScope(request, done));
 }
 
-/** Adopts the id sent by another service. Call this only after verifying the signature. Older releases send no id. */
+/** Adopts the id sent by another service. Call this only after verifying the signature. */
 export function adoptRequestId({ cause, headers }: FastifyRequest): void {
   const header = headers[REQUEST_ID_HEADER];
   if (cause !== undefined && typeof header === 'string' && REQUEST_ID.test(header)) cause.requestId = header;

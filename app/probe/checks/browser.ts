@@ -1,7 +1,4 @@
-/**
- * Checks of what a browser loads before it can sign in. A rollback runs them on older releases, so they rely only on
- * what every release serves.
- */
+/** Checks of what a browser loads before it can sign in. A rollback also runs them on the previous release. */
 
 interface BrowserTarget {
   readonly accountsUrl: string;

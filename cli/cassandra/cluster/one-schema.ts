@@ -17,13 +17,7 @@ export function rollCommand({ cliArguments }: Pick<ClusterTarget, 'cliArguments'
   return `npx picl-idp ring roll ${cliArguments}`;
 }
 
-/**
- * Waits for schema agreement.
- * A lasting disagreement can occur after an upgrade. The JVM option for automatic repair extends Cassandra's schema
- * tables, and older releases did not set it. A node that still runs without the option misses every schema change until
- * it restarts.
- * @throws ClusterRefused naming the nodes that disagree.
- */
+/** Waits for schema agreement. @throws ClusterRefused naming the nodes that disagree. */
 export async function requireSchemaAgreement(
   session: Pick<CqlSession, 'read'>,
   { target, clock, onWaiting }: AgreementDeps,
@@ -34,7 +28,7 @@ export async function requireSchemaAgreement(
   } catch (error) {
     if (!(error instanceof SchemaDisagreement)) throw error;
     throw new ClusterRefused(
-      `${error.message}. Nodes that have not restarted since the last release may have an outdated schema: run ${rollCommand(target)}, then try again`,
+      `${error.message}. A restart makes a node pull the schema: run ${rollCommand(target)}, then try again`,
     );
   }
 }

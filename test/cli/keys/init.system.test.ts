@@ -231,11 +231,9 @@ test(
   async () => {
     const declared = declaredSecrets(PROD);
     await deploy(declared);
-    // The obsolete --assembly option is still accepted.
-    const parameters = ['keys', 'init', PROD.name, '--assembly', 'nowhere', '--json'];
+    const parameters = ['keys', 'init', PROD.name, '--json'];
     const runs = await Promise.all([1, 2].map(() => piclIdp(parameters, moto.environment)));
-    const stderr = '--assembly is ignored: the environment is read from regions/, not from nowhere\n';
-    expect(runs.map(({ code, stderr }) => ({ code, stderr }))).toEqual([1, 2].map(() => ({ code: 0, stderr })));
+    expect(runs.map(({ code, stderr }) => ({ code, stderr }))).toEqual([1, 2].map(() => ({ code: 0, stderr: '' })));
     const states = runs.flatMap(({ stdout }) => JSON.parse(stdout).secrets);
     for (const { name, kind } of declared) {
       expect(await versionsOf(name)).toBe(1);

@@ -34,7 +34,7 @@ const nodeOverview = z
     hintsNotKept: counts.nullable(),
     /**
      * For each peer, the number of hints that it had dropped for this node when this node's last manual repair started.
-     * That repair has recovered those writes. Older releases omit this field.
+     * That repair has recovered those writes.
      */
     hintsMadeUp: counts.nullish(),
     volumeUsedPercent: z.number().nullable(),

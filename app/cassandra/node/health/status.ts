@@ -21,8 +21,8 @@ export const nodeStatus = z
     joining: addresses,
     /** Addresses of all cluster members, up or down. */
     members: addresses,
-    /** Host IDs by address. Older releases omit this field. */
-    hostIds: z.record(z.string(), z.string()).readonly().optional(),
+    /** Host IDs by address. */
+    hostIds: z.record(z.string(), z.string()).readonly(),
     /** All keyspaces, including the system keyspaces. */
     keyspaces: z.array(z.string()).readonly(),
     /** Addresses of live nodes by schema version. A single entry means agreement. */

@@ -121,7 +121,7 @@ function destroyClient(service: WebheadService): Route {
     errors: ['INVALID_PARAMETER'],
     handle: ({ auth, body: { sessionTokenId, refreshTokenId }, proof, context }) =>
       withSignOutNotices(service, auth, async () => {
-        // Send both ids, because an older dbwriter revokes only the id that it receives. Revoke the session last,
+        // Send both ids, because for the caller's own client only the given id is revoked. Revoke the session last,
         // because it may be the session that authenticates this request.
         for (const storedId of [refreshTokenId, sessionTokenId].filter((tokenId) => tokenId != null)) {
           const { outcome } = await service.writer.endSession({ proof, storedId, request: context });

@@ -159,8 +159,7 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   });
   if (redeemed.outcome !== 'redeemed') throw serviceError(REDEMPTION_ERRORS[redeemed.outcome]);
   const { refreshToken, sessionToken } = redeemed;
-  // The predicted id is wrong if the code granted only a session, or if an older dbwriter ignored the seed. Sign again
-  // with the actual id in those cases.
+  // The predicted id is wrong if the code granted only a session. Sign again with the actual id in that case.
   const actualId = issuedStoredId(redeemed) ?? predictedId;
   const tokenResponse = actualId === predictedId ? signed : await sign(actualId);
   return {

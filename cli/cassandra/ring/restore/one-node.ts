@@ -105,11 +105,7 @@ async function readHostId(
   { hosts }: OperationContext,
 ): Promise<string> {
   const statuses = await Promise.all(peers.map((peer) => hosts.runCommand(peer, 'status')));
-  const [hostId] = statuses.flatMap(({ hostIds }) => hostIds?.[node.address] ?? []);
+  const [hostId] = statuses.flatMap(({ hostIds }) => hostIds[node.address] ?? []);
   if (hostId !== undefined) return hostId;
-  throw new ClusterRefused(
-    statuses.some(({ hostIds }) => hostIds !== undefined)
-      ? `${node.name} is not a cluster member: use npx picl-idp ring add`
-      : "the release on the other nodes cannot verify the backup's host ID: use npx picl-idp ring replace --new-volume, which needs no backup",
-  );
+  throw new ClusterRefused(`${node.name} is not a cluster member: use npx picl-idp ring add`);
 }

@@ -184,7 +184,7 @@ function replayJournal(
         clock,
         onProgress: onWaiting,
       });
-      // The backup may predate the operator's step that excluded older releases.
+      // The backup may predate the `cluster migrate` that enabled account security.
       if (hasSecurityRecords) await withSession(target, enableSecurity);
       return `accounts ${counts}`;
     }),

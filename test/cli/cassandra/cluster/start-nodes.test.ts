@@ -61,7 +61,7 @@ async function raiseAll({
   const status = async ({ name }: PlannedNode) => {
     if (!running.has(name)) throw new Error('it has no instance yet');
     const known = new Set([...members, ...running]);
-    return { operationMode: 'NORMAL', live: addressesOf(running), members: addressesOf(known), keyspaces };
+    return { operationMode: 'NORMAL', live: addressesOf(running), members: addressesOf(known), hostIds: {}, keyspaces };
   };
   const hosts = stubNodeHosts({ status }, { startInstance: raise, admit });
   const clock = { now: () => 0, sleep: async () => undefined };

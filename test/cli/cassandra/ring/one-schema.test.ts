@@ -30,5 +30,5 @@ test('waits for a node that pulls a missed change after a minute, and says so on
 
 test('suggests a rolling restart if the disagreement persists', () =>
   expect(requireAfter(Number.POSITIVE_INFINITY)).rejects.toThrow(
-    /^no schema agreement after 180000 ms: .+ at a; .+ at b\. Nodes that have not restarted .+: run npx picl-idp ring roll prod, then try again$/,
+    /^no schema agreement after 180000 ms: .+ at a; .+ at b\. A restart .+: run npx picl-idp ring roll prod, then try again$/,
   ));

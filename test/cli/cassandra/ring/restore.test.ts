@@ -98,14 +98,14 @@ test.each([
   expect(did).toEqual(WHOLE);
 });
 
-test("keeps a node's volume if its peers do not report host IDs", async () => {
+test("keeps a node's volume if its peers do not know it", async () => {
   const { did, context } = simulateVolumes();
   const restoring = restoreNode(
     PLAN.nodes[1] as PlannedNode,
     { id: 'sunday', at: 0 },
     context as unknown as OperationContext,
   );
-  await expect(restoring).rejects.toThrow("cannot verify the backup's host ID");
+  await expect(restoring).rejects.toThrow('is not a cluster member');
   expect(did).toEqual([]);
 });
 

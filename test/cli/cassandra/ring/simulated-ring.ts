@@ -85,6 +85,7 @@ export function simulateCluster() {
       awayMs: {},
       joining: [],
       members: [],
+      hostIds: {},
       keyspaces: [],
       schemaVersions: {},
       nativeTransport: true,
