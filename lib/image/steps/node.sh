@@ -1,5 +1,5 @@
 #!/bin/sh
-# Node itself, from the package that the project's lockfile names by version and digest, at /opt/picl-idp/node.
+# Node itself, from the package that pins.ts names by version and digest, at /opt/picl-idp/node.
 # Takes NODE_VERSION, NODE_INTEGRITY_ARM64 and NODE_INTEGRITY_X64.
 set -eu
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
