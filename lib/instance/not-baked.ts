@@ -8,7 +8,7 @@ import { OLDEST_VERSION, OLDEST_VERSION_COMMIT } from '../../regions/oldest-vers
 import { RECORDED_IMAGES_FILE } from '../../regions/releases.ts';
 import type { StartImage } from '../model/image/start-image.ts';
 
-/** The search ends at the commit that it finds, so it normally takes milliseconds. */
+/** `git log` stops at the first matching commit, so it normally takes milliseconds. */
 const GIT_TIMEOUT_MS = 10_000;
 
 /**
