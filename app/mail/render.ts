@@ -123,6 +123,7 @@ function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
       return withQuery(`${contentUrl}/v1/verify_email`, {
         uid: mail.uid,
         code: mail.code,
+        email,
         ...linkParameters(mail.context),
       });
     case 'unlock-account':

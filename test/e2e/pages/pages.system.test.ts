@@ -219,26 +219,58 @@ const PRESS_MS_MAX = 5000;
     STEP_MS,
   );
 
+  /** Signs up in another tab, which then waits for the link. */
+  const signUpInAnotherTab = async (email: string) => {
+    const tab = await pages.context.newPage();
+    await tab.goto(`${pages.accountsUrl}/?action=signup`);
+    await tab.locator('#sign-up').getByLabel('Email').fill(email);
+    for (const input of await tab.locator('#sign-up [type=password]').all()) await input.fill(PASSWORD);
+    await tab.keyboard.press('Enter');
+    await tab.getByRole('heading', { name: 'Confirm your email' }).waitFor();
+    await tab.close();
+  };
+  const activate = async (link = '', password = PASSWORD) => {
+    await page.goto(link);
+    await page.getByRole('button', { name: 'Activate now' }).click();
+    await page.getByLabel('Password').fill(password);
+    await page.keyboard.press('Enter');
+  };
+
   test(
-    'needs the password to activate an address that was signed up with two passwords',
+    'needs the password to activate an address that was signed up with two passwords, even in the same browser',
     async () => {
       const email = newAddress();
       await client().createAccount({ email, password: "a stranger's password" });
       await waitForEmails(pages.mailUrl, email, 1);
-      await client().createAccount({ email, password: PASSWORD });
+      await signUpInAnotherTab(email);
       const [replaced, contested] = await waitForEmails(pages.mailUrl, email, 2);
-      await page.goto(replaced?.headers['x-link'] ?? '');
-      await page.getByRole('button', { name: 'Activate now' }).click();
+      await activate(replaced?.headers['x-link']);
       await status('a newer one has replaced it');
-      await page.goto(contested?.headers['x-link'] ?? '');
-      await page.getByRole('button', { name: 'Activate now' }).click();
-      await page.getByLabel('Password').fill("a stranger's password");
-      await page.keyboard.press('Enter');
+      await activate(contested?.headers['x-link'], "a stranger's password");
       await status('The password is incorrect');
       await page.getByLabel('Password').fill(PASSWORD);
       await page.keyboard.press('Enter');
       await status('Your account is active');
       expect((await client().login({ email, password: PASSWORD })).verified).toBe(true);
+      expect(await page.evaluate('localStorage.length')).toBe(0);
+    },
+    STEP_MS,
+  );
+
+  test(
+    "cannot activate a stranger's sign-up with its link, or with the password of another account",
+    async () => {
+      const strangers = { email: newAddress(), password: "a stranger's password" };
+      const own = newAddress();
+      await client().createAccount(strangers);
+      await signUpInAnotherTab(own);
+      const [mail] = await waitForEmails(pages.mailUrl, strangers.email, 1);
+      await activate(mail?.headers['x-link']);
+      await status('The password is incorrect');
+      await page.getByLabel('Email').fill(own);
+      await page.keyboard.press('Enter');
+      await status('a newer one has replaced it');
+      expect((await client().login(strangers)).verified).toBe(false);
     },
     STEP_MS,
   );
@@ -252,8 +284,7 @@ const PRESS_MS_MAX = 5000;
       const email = newAddress();
       const { uid } = await client().createAccount({ email, password: PASSWORD });
       await waitForEmails(pages.mailUrl, email, 1);
-      await page.goto(`${pages.accountsUrl}/pages/v1/verify_email?uid=${uid}&code=${'0'.repeat(32)}`);
-      await page.getByRole('button', { name: 'Activate now' }).click();
+      await activate(`${pages.accountsUrl}/pages/v1/verify_email?uid=${uid}&code=${'0'.repeat(32)}&email=${email}`);
       await status('This link is not valid any more');
     },
     STEP_MS,
@@ -263,22 +294,18 @@ const PRESS_MS_MAX = 5000;
     'gets a link instead of a redirect, and only to the allowed domain',
     async () => {
       const email = newAddress();
-      const session = await client().createAccount({
-        email,
-        password: PASSWORD,
-        redirectTo: 'https://support.firefox.com/after?a=1',
-      });
-      const verify = await followMail(email, 'Verify your Firefox Account', 'Activate now');
-      await verify.getByRole('button', { name: 'Activate now' }).click();
-      await status('Your account is active', verify);
-      const onward = verify.getByRole('link', { name: 'Continue to support.firefox.com' });
+      await client().createAccount({ email, password: PASSWORD, redirectTo: 'https://support.firefox.com/after?a=1' });
+      const [mail] = await waitForEmails(pages.mailUrl, email, 1);
+      const link = new URL(mail?.headers['x-link'] ?? '');
+      await activate(link.href);
+      await status('Your account is active');
+      const onward = page.getByRole('link', { name: 'Continue to support.firefox.com' });
       expect(await onward.getAttribute('href')).toBe('https://support.firefox.com/after?a=1');
-      expect(verify.url()).toBe(`${pages.accountsUrl}/pages/v1/verify_email`);
+      expect(page.url()).toBe(`${pages.accountsUrl}/pages/v1/verify_email`);
 
       for (const redirectTo of ['https://firefox.com.example.org/', 'javascript:alert(1)']) {
-        const query = new URLSearchParams({ uid: session.uid, code: '0'.repeat(32), redirectTo });
-        await page.goto(`${pages.accountsUrl}/pages/v1/verify_email?${query}`);
-        await page.getByRole('button', { name: 'Activate now' }).click();
+        link.searchParams.set('redirectTo', redirectTo);
+        await activate(link.href);
         await status('Your account is active');
         expect(await page.locator('#onward').isVisible()).toBe(false);
         expect(await page.locator('#onward').getAttribute('href')).toBeNull();

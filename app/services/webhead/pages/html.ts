@@ -6,14 +6,7 @@
 import { escapeHtml } from '../../../platform/text/escape-html.ts';
 import { type AccountPageOptions, accountMain, connectLink, pairingLink } from './account-html.ts';
 import { connectInstructions, withPairing } from './connect.ts';
-import {
-  codeField,
-  EMAIL_INPUT_ATTRIBUTES,
-  emailField,
-  HIDDEN_USERNAME_INPUT,
-  newPasswordFields,
-  passwordField,
-} from './fields.ts';
+import { codeField, EMAIL_INPUT_ATTRIBUTES, emailField, newPasswordFields, passwordField } from './fields.ts';
 import { NO_MAIL_TEXTS } from './no-mail-texts.ts';
 import { computerSections, phoneSections } from './pairing-html.ts';
 import { pairingTexts } from './pairing-texts.ts';
@@ -138,7 +131,7 @@ ${newPasswordFields(texts)}<div id="reset-code" hidden>${codeField(texts, 'disab
   verify: (texts, { base }) => ({
     title: texts.verifyTitle,
     main: `${singleButtonMain('verify', texts, base)}
-<form id="contested" hidden><p>${texts.verifyContested}</p>${HIDDEN_USERNAME_INPUT}
+<form id="verify-password" hidden><p>${texts.verifyPassword}</p>${emailField(texts)}
 ${passwordField(texts)}
 <p class="aside"><a href="${base}/reset_password">${texts.forgotLink}</a></p>
 <button type="submit">${texts.verify}</button></form>`,

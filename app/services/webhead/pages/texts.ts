@@ -118,8 +118,8 @@ const ENGLISH = {
   verifyTitle: 'Activate your account',
   verifyIntro: 'Confirm that this is your email address.',
   verify: 'Activate now',
-  verifyContested:
-    'This address was signed up more than once. Enter the password that you chose. If it does not work, someone else signed up after you: reset the password to take over the account.',
+  verifyPassword:
+    'Enter the password that you chose. If you did not sign up, close this page. If your password does not work, someone else signed up with your address: reset the password to take over the account.',
   unlockTitle: 'Unlock your account',
   unlockIntro: 'Your account was locked after too many incorrect passwords.',
   unlock: 'Unlock account',
@@ -231,10 +231,10 @@ const BRAZILIAN_PORTUGUESE: PageTexts = {
   allow: 'Permitir',
   deny: 'Negar',
   verifyTitle: 'Ative sua conta',
-  verifyIntro: 'Um toque confirma que este endereço é seu.',
+  verifyIntro: 'Confirme que este endereço é seu.',
   verify: 'Ativar agora',
-  verifyContested:
-    'Este endereço foi cadastrado mais de uma vez. Digite a senha que você escolheu. Se ela não funcionar, outra pessoa se cadastrou depois de você: redefina a senha para assumir a conta.',
+  verifyPassword:
+    'Digite a senha que você escolheu. Se você não criou uma conta, feche esta página. Se sua senha não funcionar, outra pessoa se cadastrou com o seu endereço: redefina a senha para assumir a conta.',
   unlockTitle: 'Desbloqueie sua conta',
   unlockIntro: 'Houve muitas senhas erradas. Um toque reabre sua conta.',
   unlock: 'Desbloquear conta',

@@ -45,7 +45,7 @@ const PAGE_HANDLERS: Readonly<Record<string, (client: AccountsClient) => void>> 
   connect: showCopyButtons,
   forgot: (client) => runForgotPage(client, query),
   reset: (client) => runResetPage(client, { query, linkParameter, finish }),
-  verify: (client) => runVerifyPage(client, { linkParameter, finish }),
+  verify: (client) => runVerifyPage(client, { query, linkParameter, finish }),
   unlock: (client) =>
     onSubmit('unlock', async () => {
       await client.unlockAccount({ uid: linkParameter('uid'), code: linkParameter('code') });

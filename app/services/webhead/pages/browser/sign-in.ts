@@ -47,6 +47,7 @@ import { createSignInSteps } from './sign-in-steps.ts';
 import { PUBLIC_URL } from './start-page.ts';
 import { forgetSession, isIdle, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { writeToTab } from './tab-storage.ts';
+import { setAwaitingLink } from './verify.ts';
 import { show } from './views.ts';
 
 /** Stops an abandoned page from polling forever. */
@@ -147,6 +148,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     element('unconfirmed').textContent = email;
     showMailStatus(mail);
     show('confirming');
+    setAwaitingLink(session.uid, true);
     void pollVerification(pendingVerification);
     return '';
   };
@@ -180,6 +182,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     // account" button no longer revokes the session.
     pendingVerification = undefined;
     const { email, uid, sessionToken } = newSession;
+    setAwaitingLink(uid, false);
     const requestingFirefox = await revokeOnError(newSession, findRequestingFirefox);
     // Check the device limit here, because Firefox registers its own device and does not report a rejection.
     const devices = requestingFirefox === undefined ? [] : await client.devices(sessionToken).catch(() => []);
