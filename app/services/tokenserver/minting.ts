@@ -116,8 +116,7 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
         salt,
         validAt,
         passwordHistoryAt,
-        // The password history's page revokes its session as soon as it has this token.
-        sessionId: passwordHistory === undefined ? sessionId : undefined,
+        sessionId,
       });
       return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid, duration: expiresAt - issuedAt };
     },

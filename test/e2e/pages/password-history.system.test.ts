@@ -5,6 +5,7 @@ import axe from 'axe-core';
 import type { Browser, Page, Route } from 'playwright-core';
 import { startBox, type TestBox } from '../../../tools/rigs/box.ts';
 import { hasBrowser, problemsIn, startBareBrowser } from '../../../tools/rigs/browser.ts';
+import { until } from '../../../tools/waiting.ts';
 import { enroll } from '../../support/authenticator.ts';
 import { type Cleartext, createEncryptingDevice } from '../../support/encrypting-device.ts';
 import { fixedPorts } from '../../support/ports.ts';
@@ -437,7 +438,7 @@ async function watchUploads(page: Page, before?: (count: number) => Promise<unkn
     if (message !== '') await page.locator('#history-sign-in').getByText(message).waitFor();
     expect(await page.content()).not.toContain('bank.example');
     expect(await page.locator('[name=password]').inputValue()).toBe('');
-    expect(await device.client.attachedClients(device.sessionToken)).toHaveLength(1);
+    await until('signed out', async () => (await device.client.attachedClients(device.sessionToken)).length === 1);
     await page.clock.setSystemTime(Date.now());
     await signIn();
     expect(await press(page, 'Restore')).toMatch('1 login is restored.');

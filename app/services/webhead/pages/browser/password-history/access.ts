@@ -20,7 +20,7 @@ export interface PasswordHistoryAccess {
   readonly syncKey: Uint8Array;
   /** When the Sync token expires, in ms by this device's clock. A restart of the server ends it earlier. */
   readonly expiresAt: number;
-  /** Overwrites `syncKey`, and makes sure that the session is revoked. It never rejects. */
+  /** Overwrites `syncKey` and revokes the session, which ends the Sync token too. It never rejects. */
   signOut(): Promise<void>;
 }
 
@@ -46,9 +46,6 @@ export async function openPasswordHistory(
   const { access_token: accessToken } = await client.accessToken(sessionToken, GRANT);
   const requestedAt = Date.now();
   const { id, key, api_endpoint, uid, duration } = await requestSyncToken(tokensUrl, { accessToken, kid });
-  // The session has done its work. Revoking it now leaves no attached client behind if the user closes the tab.
-  const revoke = () => client.destroySession(sessionToken).catch(() => undefined);
-  const isRevoked = (await revoke()) !== undefined;
   const syncKey = base64url.decode(k);
   return {
     syncToken: { id, key, api_endpoint, uid },
@@ -57,7 +54,7 @@ export async function openPasswordHistory(
     expiresAt: requestedAt + 1000 * (duration - 1),
     signOut: async () => {
       syncKey.fill(0);
-      if (!isRevoked) await revoke();
+      await client.destroySession(sessionToken).catch(() => undefined);
     },
   };
 }
