@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import type { NodeRecord } from '../assignment-ports.ts';
 import type { AccountEvent } from '../records.ts';
 
 const uid = z.string().regex(/^[0-9a-f]{32}$/);
@@ -15,6 +16,8 @@ const journalEntry = z.discriminatedUnion('kind', [
   z.object({ kind: z.enum(['reset', 'passwordChange']), uid, at, generation: z.int().positive() }),
   // The account's whole security record, encrypted, and the one field of it that a restore must read.
   z.object({ kind: z.literal('security'), uid, at, sealed: z.string(), minGeneration: z.int().optional() }),
+  // A restore writes one for each storage node. `at` is the node's `revokedAt`.
+  z.object({ kind: z.literal('nodeRevocation'), at, node: z.string(), closed: z.boolean(), down: z.boolean() }),
   // Distinguishes an idle journal from one whose writer was not running.
   z.object({ kind: z.literal('heartbeat'), at }),
 ]);
@@ -39,6 +42,18 @@ export function toJournalEntries(events: readonly AccountEvent[]): readonly Jour
     if (kind === 'delete' || kind === 'verified') return [{ kind, uid, at }];
     return [{ kind, uid, at, generation: Number(details['generation']) }];
   });
+}
+
+export function toNodeRevocations(
+  nodes: readonly Pick<NodeRecord, 'node' | 'revokedAt' | 'closed' | 'down'>[],
+): readonly JournalEntry[] {
+  return nodes.map(({ node, revokedAt, closed, down }) => ({
+    kind: 'nodeRevocation',
+    at: revokedAt,
+    node,
+    closed,
+    down,
+  }));
 }
 
 /**

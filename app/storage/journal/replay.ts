@@ -1,12 +1,14 @@
 /**
- * Reapplies the deletions, verifications, password changes and security records from the journal to accounts that were
- * restored from a backup. Replay is idempotent and independent of order.
+ * Reapplies the journal's deletions, verifications, password changes, security records and revocations of storage nodes to a
+ * database that was restored from a backup. Replay is idempotent and independent of order.
  */
 
 import { securityVersion } from '../../domain/accounts/security.ts';
+import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { forEachConcurrent } from '../../platform/concurrency/for-each-concurrent.ts';
 import type { Clock } from '../../platform/concurrency/waiting.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
+import type { AssignmentStore } from '../assignment-ports.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore } from '../ports.ts';
 import { OPERATOR } from '../ports.ts';
@@ -22,6 +24,7 @@ const CLOCK_LEAD_MS_MAX = HOUR_MS;
 
 interface ReplayDeps {
   readonly store: CredentialOperations &
+    Pick<AssignmentStore, 'nodesOf' | 'updateNode'> &
     Pick<
       AccountStore,
       'sealedAccountByUid' | 'confirmedAccount' | 'deleteAccount' | 'markVerified' | 'setPassword' | 'setSecurity'
@@ -50,13 +53,17 @@ export async function replayEntries(entries: AsyncIterable<JournalEntry>, option
   const changed: Partial<Record<ReplayOutcome, Set<string>>> = {};
   let entryCount = 0;
   let highestGeneration = 0;
+  // A node is written without a condition, so two of its entries must not race.
+  const nodeRevocations: JournalEntry[] = [];
   await forEachConcurrent(entries, { atOnce }, async (entry) => {
+    if (entry.kind === 'nodeRevocation') return void nodeRevocations.push(entry);
     const outcome = await replay(entry);
     if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);
     if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
     entryCount += 1;
     if (entryCount % ENTRIES_PER_REPORT === 0) onProgress(`Replayed ${entryCount} journal entries so far.`);
   });
+  for (const entry of nodeRevocations) await replay(entry);
   const leadMs = Math.min(highestGeneration - clock.now(), CLOCK_LEAD_MS_MAX);
   if (leadMs > 0) {
     onProgress(`Waiting ${Math.ceil(leadMs / 1000)} s for the clock to pass the newest password change.`);
@@ -75,6 +82,7 @@ export async function replayEntry(
   { store, accountsHost, now }: ReplayDeps,
 ): Promise<ReplayOutcome | undefined> {
   if (entry.kind === 'heartbeat') return undefined;
+  if (entry.kind === 'nodeRevocation') return replayNodeRevocation(entry, store);
   const details: Record<string, number> = 'generation' in entry ? { generation: entry.generation } : {};
   // Clients may still hold certificates and access tokens that were issued before this event.
   await revokeServiceCredentials(store, { ...entry, details }, accountsHost);
@@ -101,18 +109,34 @@ export async function replayEntry(
     case 'security':
       return replaySecurity(entry, account, { store, accountsHost });
     case 'reset':
-    case 'passwordChange': {
-      const { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt } = account;
-      if (generation >= entry.generation || authSalt === FORCED_RESET_SALT) return undefined;
-      // The journal does not have the new password, so invalidate the old one and force a reset. Keep the generation
-      // (the password version), because the encryption of the keys depends on it. Nothing is signed for the account
-      // until the reset assigns a new, time-based generation.
-      const password = { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt: FORCED_RESET_SALT };
-      return (await store.setPassword(account, { seenGeneration: generation, password, events })) === 'set'
-        ? 'mustReset'
-        : undefined;
-    }
+    case 'passwordChange':
+      return forceReset(account, entry.generation, store);
   }
+}
+
+async function forceReset(
+  account: SealedAccountRecord,
+  laterGeneration: number,
+  store: ReplayDeps['store'],
+): Promise<'mustReset' | undefined> {
+  const { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt } = account;
+  if (generation >= laterGeneration || authSalt === FORCED_RESET_SALT) return undefined;
+  // The journal does not have the new password, so invalidate the old one and force a reset. Keep the generation
+  // (the password version), because the encryption of the keys depends on it. Nothing is signed for the account
+  // until the reset assigns a new, time-based generation.
+  const password = { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt: FORCED_RESET_SALT };
+  const outcome = await store.setPassword(account, { seenGeneration: generation, password, events: [] });
+  return outcome === 'set' ? 'mustReset' : undefined;
+}
+
+/** A compromised node must also stay closed and a lost one down, or their users would be assigned to them again. */
+async function replayNodeRevocation(
+  { node, at, closed, down }: Extract<JournalEntry, { kind: 'nodeRevocation' }>,
+  store: ReplayDeps['store'],
+): Promise<undefined> {
+  const restored = (await store.nodesOf(SYNC_SERVICE)).find((candidate) => candidate.node === node);
+  if (restored !== undefined && restored.revokedAt < at)
+    await store.updateNode(SYNC_SERVICE, { node, revokedAt: at, closed, down });
 }
 
 /** Each entry has the whole record, so the highest version wins. */

@@ -3,7 +3,7 @@
 import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { explain } from '../../../app/platform/text/explain.ts';
-import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
+import { type JournalEntry, toJournalEntries, toNodeRevocations } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { replayEntries, replayEntry } from '../../../app/storage/journal/replay.ts';
 import { MYSQL_FEED } from '../../../app/storage/mysql/connect.ts';
@@ -36,7 +36,7 @@ interface RevocationOptions {
 
 /** @returns whether all journals were available. */
 export async function reapplyRevocations(options: RevocationOptions): Promise<boolean> {
-  const { live, copy, accountsHost, thoughUnrecorded, print } = options;
+  const { copy, accountsHost, thoughUnrecorded, print } = options;
   let isComplete = true;
   const onJournalError = (error: unknown) => {
     if (!thoughUnrecorded) throw error;
@@ -44,7 +44,6 @@ export async function reapplyRevocations(options: RevocationOptions): Promise<bo
     print(`WARNING: a journal is unavailable: ${explain(error)}`);
   };
   for (const table of CREDENTIAL_TABLES) await query(copy.database, `truncate ${table}`);
-  await copyNodeRevocations(live, copy.database);
   const store = createSqlStore({ connection: copy, region: MYSQL_FEED, accountsHost, now: Date.now });
   const counts = await replayEntries(entriesSince(options, onJournalError), {
     replay: (entry) => replayEntry(entry, { store, accountsHost, now: Date.now }),
@@ -82,19 +81,14 @@ async function* entriesSince(
     yield* entries;
     after = rows.at(-1)?.rowid;
   }
+  yield* await readNodeRevocations(live);
 }
 
-/** `nodes compromise` writes no event. Node ids change in a move or restore, so nodes are matched by URL. */
-async function copyNodeRevocations(live: Database, copy: Database): Promise<void> {
-  const revoked = await query<{ node: string; at: number }>(
+/** `nodes compromise` writes no event. */
+async function readNodeRevocations(live: Database): Promise<readonly JournalEntry[]> {
+  const rows = await query<{ node: string; revokedAt: number; backoff: number; downed: number }>(
     live,
-    'select node, revoked_before as at from nodes join node_meta on node_id = id',
+    'select node, revoked_before as revokedAt, backoff, downed from nodes join node_meta on node_id = id',
   );
-  for (const { node, at } of revoked)
-    await query(
-      copy,
-      `insert into node_meta select id, ? from nodes where node = ?
-        on duplicate key update revoked_before = greatest(revoked_before, ?)`,
-      [at, node, at],
-    );
+  return toNodeRevocations(rows.map((row) => ({ ...row, closed: row.backoff !== 0, down: row.downed !== 0 })));
 }

@@ -1,9 +1,11 @@
 /** Tests that journal replay is idempotent and independent of order. */
 
+import { Readable } from 'node:stream';
 import { beforeEach, expect, test } from '@jest/globals';
 import { uidAfterRestore } from '../../../app/domain/assignments/least-uid.ts';
+import { systemClock } from '../../../app/platform/concurrency/waiting.ts';
 import type { JournalEntry } from '../../../app/storage/journal/entries.ts';
-import { replayEntry } from '../../../app/storage/journal/replay.ts';
+import { replayEntries, replayEntry } from '../../../app/storage/journal/replay.ts';
 import { memoryCluster, storeOver } from './cassandra/test-store.ts';
 import { accountOf, CREATED_AT, freshRecords } from './records.ts';
 
@@ -84,6 +86,30 @@ test('reapplies a deletion, including at token servers, regardless of later entr
     account: undefined,
     leastAtServices: 2n ** 63n - 1n,
   }));
+
+test("reapplies a storage node's newest revocation, and leaves other nodes alone", async () => {
+  const { store } = storeOver(memoryCluster(), { now: () => 100 });
+  for (const node of ['stolen', 'other']) await store.addNode('sync-1.5', { node, capacity: 10 });
+  const entries = [
+    { node: 'stolen', at: 300, closed: true },
+    { node: 'stolen', at: 200, closed: false },
+    { node: 'other', at: 100, closed: true },
+    { node: 'added later', at: 400, closed: false },
+  ];
+  await replayEntries(
+    Readable.from(entries.map((entry) => ({ kind: 'nodeRevocation', down: entry.closed, ...entry }))),
+    {
+      replay: (entry) => replayEntry(entry, { store, accountsHost: 'host', now: Date.now }),
+      atOnce: 4,
+      clock: systemClock,
+      onProgress: () => undefined,
+    },
+  );
+  expect(await store.nodesOf('sync-1.5')).toMatchObject([
+    { node: 'other', revokedAt: 100, closed: false, down: false },
+    { node: 'stolen', revokedAt: 300, closed: true, down: true },
+  ]);
+});
 
 test('reapplies an email verification', async () =>
   expect(await replayed({ kind: 'verified' })).toMatchObject({ did: ['verified'], account: { verified: true } }));

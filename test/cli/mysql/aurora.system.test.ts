@@ -198,7 +198,7 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
     sealedSecurity: 'k.lock.1',
     events: [{ kind: 'security', uid: changed.uid, at, details: { sealed: 'k.lock.1' } }],
   });
-  await store.updateNode(SYNC_SERVICE, { node: NODE, revokedAt: at });
+  await store.updateNode(SYNC_SERVICE, { node: NODE, revokedAt: at, closed: true });
   const replication = await sqlIn(EAST, 'select * from replication');
   await sqlIn(EAST, 'drop table accounts');
 
@@ -237,7 +237,7 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
   const securityOf = async ({ uid }: { uid: string }) =>
     (await store.sealedAccountByUid(uid, { clientAddress: 'test' }))?.sealedSecurity;
   expect([await securityOf(kept), await securityOf(changed)]).toEqual(['k.totp.5', 'k.lock.1']);
-  expect(await sqlIn(EAST, 'select revoked_before as at from node_meta')).toEqual([{ at }]);
+  expect(await store.nodesOf(SYNC_SERVICE)).toMatchObject([{ node: NODE, revokedAt: at, closed: true }]);
   expect(await sqlIn(EAST, 'select * from replication')).toEqual(replication);
   expect(await assignUser(store, 'new', { node: NODE })).toBeGreaterThan(laterUid);
   const journaled = await Readable.from(journalOf(EAST).read(0)).toArray();

@@ -5,13 +5,14 @@
  */
 
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
+import { SYNC_SERVICE } from '../../../../app/domain/assignments/services.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { explain } from '../../../../app/platform/text/explain.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { textOf } from '../../../../app/storage/cassandra/columns.ts';
 import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/events.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
-import { toJournalEntries } from '../../../../app/storage/journal/entries.ts';
+import { toJournalEntries, toNodeRevocations } from '../../../../app/storage/journal/entries.ts';
 import { JOURNAL_READER, openJournal } from '../../../../app/storage/journal/journal.ts';
 import { JOURNAL_DAYS } from '../../../../lib/model/names.ts';
 import type { ClusterTarget } from '../../cluster/target.ts';
@@ -81,8 +82,10 @@ export async function readClusterCreation(session: Pick<CqlSession, 'read'>): Pr
   return Number(row?.['at'] ?? 0);
 }
 
+/** Reads what the dbwriters have written. A node's revocation says nothing about how far they have got. */
 async function* readAll(locations: readonly string[], since: number) {
-  for (const location of locations) yield* openJournal(location).read(since);
+  for (const location of locations)
+    for await (const entry of openJournal(location).read(since)) if (entry.kind !== 'nodeRevocation') yield entry;
 }
 
 /** Reports the regions whose journal is stale or unreadable, which would block a restore. */
@@ -100,6 +103,13 @@ export async function findStaleJournals(
       problems.push({ node: region, what, remedy: 'docs/operations/ring-restore.md, The journal' });
   }
   return problems;
+}
+
+/** Appends the storage nodes' revocations, which have no events, as a region knows them. @throws StoreUnavailable */
+export function journalNodeRevocations(target: ClusterTarget, region: string, location: string): Promise<void> {
+  return withStore(target, region, async (store) =>
+    openJournal(location).append(toNodeRevocations(await store.nodesOf(SYNC_SERVICE))),
+  );
 }
 
 /**

@@ -21,7 +21,7 @@ import { repairAll } from '../repair/steps.ts';
 import { openSession } from '../session.ts';
 import { STEPS } from '../step-names.ts';
 import { runStep } from '../steps.ts';
-import { completeJournals } from './journals.ts';
+import { completeJournals, journalNodeRevocations } from './journals.ts';
 import { withStore } from './operator-store.ts';
 
 /**
@@ -74,6 +74,8 @@ export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: 
     await withSession(target, (session) => revokePermissions(session, logins)).catch(onFailure);
     await clock.sleep(EVENT_SETTLE_MS);
     await completeJournals(target, at).catch(onFailure);
+    for (const [region, location] of target.journals)
+      await journalNodeRevocations(target, region, location).catch(onFailure);
   });
 }
 

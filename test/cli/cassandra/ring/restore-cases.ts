@@ -5,6 +5,7 @@
 
 import { expect, test } from '@jest/globals';
 import { minNewUid } from '../../../../app/domain/assignments/least-uid.ts';
+import { SYNC_SERVICE } from '../../../../app/domain/assignments/services.ts';
 import { readLocalCounter } from '../../../../app/storage/cassandra/assignments/counters.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import { readClusterCreation } from '../../../../cli/cassandra/ring/restore/journals.ts';
@@ -18,6 +19,7 @@ import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { disableSecurity } from '../../../support/disable-security.ts';
 
 const MS_MAX = 900_000;
+const NODE = 'https://stolen.example';
 const ASKER = { clientAddress: 'test' };
 
 export function restoreCases(theRing: () => TestCluster): void {
@@ -27,7 +29,7 @@ export function restoreCases(theRing: () => TestCluster): void {
     retryStoreCall(() => withStore(ringFileTarget(theRing().file, { contact: undefined }), 'us-east-1', use));
 
   test(
-    'a restore recovers lost data, but not sessions or an account deleted just before it',
+    'a restore recovers lost data, but not sessions, a revoked storage node or an account deleted just before it',
     async () => {
       const lost = accountOf(1);
       const deleted = accountOf(2);
@@ -37,6 +39,7 @@ export function restoreCases(theRing: () => TestCluster): void {
         for (const account of [lost, deleted, secured])
           await store.createAccount(account, { replacesUid: undefined, events: [] });
         await store.createSession(session, { normalizedEmail: lost.normalizedEmail, events: [] });
+        await store.addNode(SYNC_SERVICE, { node: NODE, capacity: 10 });
       });
       // An earlier test has enabled it on this cluster.
       await disableSecurity(ringFileTarget(theRing().file, { contact: undefined }));
@@ -46,7 +49,9 @@ export function restoreCases(theRing: () => TestCluster): void {
       expect([createdAt > Date.UTC(2026, 0, 1), createdAt < Date.now()]).toEqual([true, true]);
       // No dbwriter runs here.
       expect(await ring(...restore)).toMatchObject({ code: 1, stderr: expect.stringContaining('does not reach back') });
+      const revocation = { node: NODE, revokedAt: Date.now(), closed: true };
       await inStore(async (store) => {
+        await store.updateNode(SYNC_SERVICE, revocation);
         const end = { deadAt: Date.now(), onlyUnverified: false };
         await store.deleteAccount(lost, { ...end, events: [] });
         await store.deleteAccount(deleted, {
@@ -72,6 +77,7 @@ export function restoreCases(theRing: () => TestCluster): void {
         expect(await store.sessionWithAccount(session.storedId, ASKER)).toBeUndefined();
         expect(await store.sealedAccountByUid(secured.uid, ASKER)).toMatchObject({ sealedSecurity: 'k.00.1' });
         expect(await store.isSecurityEnabled()).toBe(true);
+        expect(await store.nodesOf(SYNC_SERVICE)).toContainEqual(expect.objectContaining(revocation));
       });
     },
     MS_MAX,
