@@ -91,7 +91,7 @@ export function restoreCommand(): Command {
     .option('--set-aside', 'keep the present database, and rename the rescued copy so that the server starts')
     .option(
       '--yes',
-      "ask nothing; without a terminal, needed to replace another server's users, or one user's present data",
+      "ask nothing; without a terminal, needed to replace accounts that may be newer or another server's, or one user's present data",
     )
     .addOption(jsonOption())
     .addHelpText('after', PLAN_HELP)

@@ -10,7 +10,7 @@ import { replaceData } from '../../data-folder/replacing.ts';
 import { adviseOnCopies } from '../../data-folder/rescued-copies.ts';
 import { checkFreeSpace } from '../archive/disk.ts';
 import { isBackupRecorded } from '../archive/listing.ts';
-import { ACCOUNTS_NOT_KEPT, type BackupManifest, isOfLocalAccounts } from '../archive/manifest.ts';
+import { ACCOUNTS_NOT_KEPT, BACKUPS_FILE, type BackupManifest, isOfLocalAccounts } from '../archive/manifest.ts';
 import { isUsableStore } from '../contents/accounts.ts';
 import { checkpointDatabase, hasLog } from '../contents/databases.ts';
 import { countUsers, isSameServer, readServerId, readServerUrl } from '../contents/server.ts';
@@ -89,7 +89,9 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
   const revertedAddresses = findRevertedAddresses(userIndexes);
   const review = async (plan: Plan | undefined) => {
     announce(formatPlan({ ...prepared, revertedAddresses, store }, plan), context);
-    if (!keepsAccounts && isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
+    if (keepsAccounts) return;
+    if (isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
+    else if (prepared.accountChanges.outcome !== 'applied') await confirmUnknownAge(context);
   };
   let records: StagedRecords;
   if (assignedUids === undefined) {
@@ -208,6 +210,18 @@ async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Prom
   if (yes !== true && dryRun !== true)
     await confirmOrRefuse(`${folder} belongs to ${owner}. Replace its users and their data?`, 'nothing was restored');
   return [`Warning: ${folder} belonged to ${owner}. Its users and their data were replaced.`];
+}
+
+/** Without its list of backups, nothing shows whether a folder's intact accounts are newer than the backup's. */
+async function confirmUnknownAge({ folder, yes, dryRun }: RestoreContext): Promise<void> {
+  const list = join(folder, BACKUPS_FILE);
+  const accountsFile = join(folder, ACCOUNTS_FILE);
+  if (yes === true || dryRun === true || existsSync(list) || !existsSync(accountsFile)) return;
+  if ((await isUsableStore(accountsFile)) && (await countUsers(folder)) > 0)
+    await confirmOrRefuse(
+      `${list} is missing, so the present accounts may be newer than the backup's. Replace them?`,
+      'nothing was restored',
+    );
 }
 
 /**

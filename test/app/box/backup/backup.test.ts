@@ -42,7 +42,7 @@ beforeEach(async () => {
 afterEach(() => folder.remove());
 
 const backUp = () => command('backup', file, '--data', box.folder);
-const restore = (to = box.folder) => command('restore', file, '--data', to);
+const restore = (to = box.folder, ...options: string[]) => command('restore', file, '--data', to, ...options);
 const refused = (pattern: RegExp) => ({ code: 1, stderr: expect.stringMatching(pattern) });
 
 describe('a backup', () => {
@@ -181,7 +181,7 @@ describe('a restore into a folder without newer accounts', () => {
   test('replaces the accounts in an older copy of the folder', async () => {
     await cp(box.folder, join(folder.path, 'older'), { recursive: true });
     await backUp();
-    const { stdout } = await restore(join(folder.path, 'older'));
+    const { stdout } = await restore(join(folder.path, 'older'), '--yes');
     expect(stdout).toMatch(/All users must sign in again/);
     expect(stdout).toMatch(/accounts were replaced, because this backup is not listed in .*backups\./);
   });

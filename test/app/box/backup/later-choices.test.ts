@@ -64,7 +64,7 @@ describe.each([
     const file = await save();
     turnBookmarksOff();
     write(PASSWORDS, 'bank', 'new');
-    expect((await restore(file)).stdout).toContain('stay off and are NOT restored (bookmarks)');
+    expect((await restore(file, '--yes')).stdout).toContain('stay off and are NOT restored (bookmarks)');
     await restore(file);
     expect([readMeta().engines, readMeta().declined]).toEqual([{}, ['bookmarks']]);
     expect([read(ANAS, 'a'), read(PASSWORDS, 'bank'), read(BENS, 'a')]).toEqual([undefined, 'new', 'of Ben']);
@@ -74,7 +74,7 @@ describe.each([
     turnBookmarksOff();
     const file = await save();
     write(META, 'global', JSON.stringify(GLOBAL));
-    await restore(file);
+    await restore(file, '--yes');
     expect(readMeta()).toMatchObject({ engines: GLOBAL.engines, declined: ['crypto'] });
   });
 });
@@ -128,6 +128,6 @@ test.each([
   const file = await save();
   moveAna('new@example.org');
   expect((await restore(file, '--dry-run')).stdout).toContain(`goes back: new@example.org -> ${ANA.email}\n`);
-  const { revertedAddresses } = JSON.parse((await restore(file, '--json')).stdout);
+  const { revertedAddresses } = JSON.parse((await restore(file, '--json', '--yes')).stdout);
   expect(revertedAddresses).toEqual([{ present: 'new@example.org', restored: ANA.email }]);
 });

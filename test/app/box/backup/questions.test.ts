@@ -1,6 +1,6 @@
 /** Tests that a restore at a terminal follows the operator's reply. */
 
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { memoryTmpdir } from '../../../../tools/rigs/memory-tmpdir.ts';
@@ -58,6 +58,14 @@ test("without a terminal, only --yes replaces another server's users", async () 
   expect(saved()).toBe('new');
   await restore(archive, '--yes');
   expect(saved()).toBe('old');
+});
+
+test('without a terminal, only --yes replaces intact accounts whose folder has no list of backups', async () => {
+  process.stdin.isTTY = false;
+  rmSync(join(box.folder, 'backups'));
+  await expect(restore(archive)).rejects.toThrow(/nothing was restored.*backups is missing.* pass --yes/);
+  await restore(archive, '--dry-run');
+  expect(JSON.parse((await restore(archive, '--yes', '--json')).stdout)).toMatchObject({ accounts: 'restored' });
 });
 
 test('nothing is asked about newer passwords, which stay', async () => {

@@ -23,7 +23,7 @@ const setHost = (accountsHost: string) =>
   writeFileSync(at(SIGNING), JSON.stringify({ ...read(SIGNING), accountsHost }));
 const backUp = () => command('backup', join(parent, 'box.tar.gz'), '--data', at(''));
 const restore = async () =>
-  JSON.parse((await command('restore', join(parent, 'box.tar.gz'), '--data', at(''), '--json')).stdout);
+  JSON.parse((await command('restore', join(parent, 'box.tar.gz'), '--data', at(''), '--json', '--yes')).stdout);
 
 beforeEach(async () => {
   parent = tempDir(memoryTmpdir());

@@ -24,7 +24,7 @@ let clock: { ms: number };
 const recordsFile = () => join(box.folder, 'records.sqlite');
 const backUp = () => command('backup', join(root, 'backup.tar.gz'), '--data', box.folder);
 const restore = async (file = join(root, 'backup.tar.gz')) =>
-  JSON.parse((await command('restore', file, '--data', box.folder, '--json')).stdout);
+  JSON.parse((await command('restore', file, '--data', box.folder, '--json', '--yes')).stdout);
 const saveMeta = (user: HistoryUser) =>
   user.device('PUT', '/storage/meta/global', { body: { payload: JSON.stringify(GLOBAL) } });
 

@@ -148,7 +148,7 @@ describe('with passwords that were changed, deleted and added after the backup',
 
   test('they are kept even if the folder does not list the backup', async () => {
     rmSync(join(box.folder, 'backups'));
-    expect(await report()).toMatchObject({ savedPasswords: { outcome: 'kept', ...NEWER } });
+    expect(await report('--yes')).toMatchObject({ savedPasswords: { outcome: 'kept', ...NEWER } });
     expect(passwordsOf()).toEqual(AFTER);
   });
 

@@ -25,7 +25,7 @@ afterEach(() => folder.remove());
 
 const backUp = () => command('backup', join(folder.path, 'box.tar.gz'), '--data', box.folder);
 const restore = async (to = box.folder) =>
-  JSON.parse((await command('restore', join(folder.path, 'box.tar.gz'), '--data', to, '--json')).stdout);
+  JSON.parse((await command('restore', join(folder.path, 'box.tar.gz'), '--data', to, '--json', '--yes')).stdout);
 const secret = (name: string) => readFile(join(box.folder, name), 'utf8');
 const lose = (name: string) => rm(join(box.folder, name));
 const startOnce = async () => (await openDataFolder(box.folder)).unlock();
