@@ -35,11 +35,12 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
 
 (hasFirefox() ? describe : describe.skip)('with Compose and 256 MB of memory', () => {
   const released = sourcesOf('0fb4384f');
+  const previous = sourcesOf('fb0b2c97');
   const current = currentSources();
   let host: DockerHost;
   beforeAll(async () => {
     host = await startDockerHost(26);
-    await buildBaseImages(host, [current, released]);
+    await buildBaseImages(host, [current, released, previous]);
     await publish(host, current);
   });
   afterEach(() => uninstall(host));
@@ -71,6 +72,16 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     return await passwordsIn(firefox, login);
   }
 
+  /** Updates to the working tree with the guide's commands. */
+  async function update(): Promise<void> {
+    const findImage = () => inClone("docker inspect --format '{{.Image}}' $(docker compose ps -q picl-idp)");
+    const oldImage = await findImage();
+    await publish(host, current);
+    await inClone(`umask 027\n${codeBlocks('self-hosting.md', 'Backups, updates and moving')[0]}`);
+    expect(await findImage()).not.toBe(oldImage);
+    await connect();
+  }
+
   /** @param output that of the installation, which has the admin link */
   async function openAdminPage(output: string) {
     const link = /https:\S+\/admin#code=\w+/.exec(output)?.[0];
@@ -81,8 +92,8 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
       /** Runs the nightly backup now. */
       backUp: async () => {
         await until('the first backup', async () => (await readBackups()).last !== null, SLOW);
-        const { previous } = (await call('backups', {})).body;
-        await until('the backup', async () => (await readBackups()).last.name !== previous, SLOW);
+        const { body } = await call('backups', {});
+        await until('the backup', async () => (await readBackups()).last.name !== body.previous, SLOW);
       },
     };
   }
@@ -189,14 +200,29 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     // That release's Caddy fails with a private Caddyfile or an outbound proxy.
     await install(host, { guideOf: released, beforeStart: `chmod 644 Caddyfile; rm ${DOCKER_SETTINGS}` });
     await using firefox = await saveFirstPassword();
-    const findImage = () => inClone("docker inspect --format '{{.Image}}' $(docker compose ps -q picl-idp)");
-    const oldImage = await findImage();
-
-    await publish(host, current);
-    await inClone(`umask 027\n${codeBlocks('self-hosting.md', 'Backups, updates and moving')[0]}`);
-    expect(await findImage()).not.toBe(oldImage);
-    await connect();
+    await update();
     await dataOf(firefox).saveLogin(LATER_LOGIN);
+    await syncs(firefox);
+    await using second = await openFirefox(host, await connect());
+    await signIn(second, ANA);
+    await syncs(second);
+    expect(await passwordsIn(second)).toEqual([LOGIN.password]);
+    expect(await passwordsIn(second, LATER_LOGIN)).toEqual([LATER_LOGIN.password]);
+  });
+
+  test("an update from 0.10.0 and the changelog's way back keep Firefox signed in, and its passwords", async () => {
+    await publish(host, previous);
+    await install(host, { guideOf: previous });
+    await using firefox = await saveFirstPassword();
+    await update();
+    await dataOf(firefox).saveLogin(LATER_LOGIN);
+    await syncs(firefox);
+
+    const options = '--sign-up closed --backups /backups --password-history 30 --no-mail';
+    await inClone(`sed -i 's|^OPTIONS=.*|OPTIONS=${options}|' .env
+      git checkout --quiet HEAD~1 && docker compose up -d --build`);
+    await connect();
+    expect(await piclIdp(host, '--version')).toContain('0.10.0');
     await syncs(firefox);
     await using second = await openFirefox(host, await connect());
     await signIn(second, ANA);
