@@ -60,7 +60,7 @@ test('importing picl-idp/cdk reads no file but modules, and works from any direc
     for (const name of ['readFileSync', 'readdirSync', 'existsSync', 'statSync']) {
       const original = fs[name];
       fs[name] = (path, ...rest) => {
-        if (!/\\.(js|json)$/.test(path) || !String(path).includes('/node_modules/')) console.log(name, path);
+        if (!/\\.(c?js|json)$/.test(path) || !String(path).includes('/node_modules/')) console.log(name, path);
         return original(path, ...rest);
       };
     }
