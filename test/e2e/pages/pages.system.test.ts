@@ -244,7 +244,8 @@ const PRESS_MS_MAX = 5000;
       await waitForEmails(pages.mailUrl, email, 1);
       await signUpInAnotherTab(email);
       const [replaced, contested] = await waitForEmails(pages.mailUrl, email, 2);
-      await activate(replaced?.headers['x-link']);
+      await page.goto(replaced?.headers['x-link'] ?? '');
+      await page.getByRole('button', { name: 'Activate now' }).click();
       await status('a newer one has replaced it');
       await activate(contested?.headers['x-link'], "a stranger's password");
       await status('The password is incorrect');
@@ -305,7 +306,8 @@ const PRESS_MS_MAX = 5000;
 
       for (const redirectTo of ['https://firefox.com.example.org/', 'javascript:alert(1)']) {
         link.searchParams.set('redirectTo', redirectTo);
-        await activate(link.href);
+        await page.goto(link.href);
+        await page.getByRole('button', { name: 'Activate now' }).click();
         await status('Your account is active');
         expect(await page.locator('#onward').isVisible()).toBe(false);
         expect(await page.locator('#onward').getAttribute('href')).toBeNull();

@@ -6,9 +6,12 @@
 import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
 import { element, emailAddress, field, inputOf, onSubmit, UserFacingError } from './form.ts';
+import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
 
 const PASSWORD_FORM = 'verify-password';
+/** Verifies nothing, but the response shows whether the account is already verified, or no longer exists. */
+const WRONG_CODE = '0'.repeat(32);
 
 interface VerifyPageOptions {
   readonly query: URLSearchParams;
@@ -17,18 +20,24 @@ interface VerifyPageOptions {
   readonly finish: (form: string) => void;
 }
 
-/** Runs `use` on the note that this browser awaits the account's link. @returns undefined if storage is disabled */
-function withNote<Result>(uid: string, use: (key: string) => Result): Result | undefined {
-  try {
-    return use(`picl-idp.awaits-link:${uid}`);
-  } catch {
-    return undefined;
-  }
-}
+const storageKey = (uid: string) => `picl-idp.awaits-link:${uid}`;
 
 /** Set this only after a sign-up or sign-in, which shows that the user knows the password. */
 export function setAwaitingLink(uid: string, isAwaiting: boolean): void {
-  withNote(uid, (key) => (isAwaiting ? localStorage.setItem(key, 'true') : localStorage.removeItem(key)));
+  try {
+    if (isAwaiting) localStorage.setItem(storageKey(uid), 'true');
+    else localStorage.removeItem(storageKey(uid));
+  } catch {
+    // Without storage, the page asks for the password.
+  }
+}
+
+function isAwaitingLink(uid: string): boolean {
+  try {
+    return localStorage.getItem(storageKey(uid)) !== null;
+  } catch {
+    return false;
+  }
 }
 
 export function runVerifyPage(client: AccountsClient, { query, linkParameter, finish }: VerifyPageOptions): void {
@@ -47,23 +56,21 @@ export function runVerifyPage(client: AccountsClient, { query, linkParameter, fi
   };
 
   onSubmit('verify', async () => {
-    if (!withNote(link().uid, (key) => localStorage.getItem(key))) return askForPassword(query.get('email') ?? '');
-    try {
-      await client.verifyEmail(link());
-    } catch (error) {
+    const { uid, code } = link();
+    const isAwaited = isAwaitingLink(uid);
+    const onError = (error: unknown): string => {
       if (!(error instanceof AccountsError)) throw error;
       if (error.is('UNKNOWN_ACCOUNT')) throw new UserFacingError(message('signUpReplaced'));
-      if (error.extras['sessionRequired'] !== true) throw error;
-      return askForPassword(String(error.extras['email']));
-    }
-    return succeed('verify');
+      if (error.extras['sessionRequired'] === true) return askForPassword(String(error.extras['email']));
+      if (isAwaited || !error.is('INVALID_VERIFICATION_CODE')) throw error;
+      return askForPassword(query.get('email') ?? '');
+    };
+    return client.verifyEmail({ uid, code: isAwaited ? code : WRONG_CODE }).then(() => succeed('verify'), onError);
   });
 
   onSubmit(PASSWORD_FORM, async (fields) => {
-    const { uid, sessionToken } = await client.login({
-      email: emailAddress(fields),
-      password: field(fields, 'password'),
-    });
+    const credentials = { email: emailAddress(fields), password: field(fields, 'password') };
+    const { uid, sessionToken } = await withUnlockEmail(client, credentials, () => client.login(credentials));
     try {
       if (uid !== link().uid) throw new UserFacingError(message('signUpReplaced'));
       await client.verifyEmail({ ...link(), sessionToken });
