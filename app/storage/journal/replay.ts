@@ -1,6 +1,6 @@
 /**
  * Reapplies the journal's deletions, verifications, password changes, security records and revocations of storage nodes to a
- * database that was restored from a backup. Replay is idempotent and independent of order.
+ * database that was restored from a backup. Replay is idempotent, and for accounts independent of order.
  */
 
 import { securityVersion } from '../../domain/accounts/security.ts';
@@ -63,7 +63,8 @@ export async function replayEntries(entries: AsyncIterable<JournalEntry>, option
     entryCount += 1;
     if (entryCount % ENTRIES_PER_REPORT === 0) onProgress(`Replayed ${entryCount} journal entries so far.`);
   });
-  for (const entry of nodeRevocations) await replay(entry);
+  // Of two entries for one revocation, the later one has the node's newer state.
+  for (const entry of nodeRevocations.toReversed()) await replay(entry);
   const leadMs = Math.min(highestGeneration - clock.now(), CLOCK_LEAD_MS_MAX);
   if (leadMs > 0) {
     onProgress(`Waiting ${Math.ceil(leadMs / 1000)} s for the clock to pass the newest password change.`);

@@ -51,7 +51,9 @@ export async function restore(
 
   const { time, isUnrecorded, totals } = await replaceData(planned, cleanup);
   const to = new Date(time).toISOString();
-  print(`${name} is restored to ${to}. Reapply later changes to storage nodes, then run npx picl-idp doctor ${name}.`);
+  print(
+    `${name} is restored to ${to}. Reapply later changes to storage nodes, except nodes reset, then run npx picl-idp doctor ${name}.`,
+  );
   if (isUnrecorded) print(describeWhatWentBack(to));
   return { to, dryRun, isUnrecorded, totals };
 }

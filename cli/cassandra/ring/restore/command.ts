@@ -157,6 +157,6 @@ async function planClusterRestore(
         open: (members) => openRestored({ ...context, plan: members }, { at: backupSet.at, thoughUnrecorded }),
       }),
     outcome: () =>
-      `restored to ${backupSet.name}: reapply later changes to storage nodes and fences, then run npx picl-idp doctor`,
+      `restored to ${backupSet.name}: reapply later changes to fences and storage nodes, except nodes reset, then run npx picl-idp doctor`,
   };
 }

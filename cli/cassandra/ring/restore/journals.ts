@@ -8,8 +8,9 @@ import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts'
 import { SYNC_SERVICE } from '../../../../app/domain/assignments/services.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { explain } from '../../../../app/platform/text/explain.ts';
+import { nodeRecord } from '../../../../app/storage/cassandra/assignments/columns.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
-import { textOf } from '../../../../app/storage/cassandra/columns.ts';
+import { numberOf, textOf } from '../../../../app/storage/cassandra/columns.ts';
 import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/events.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { toJournalEntries, toNodeRevocations } from '../../../../app/storage/journal/entries.ts';
@@ -24,6 +25,8 @@ const STALE_AFTER_MS = 3_600_000;
 /** The longest gap in a journal that dbwriters can fill from the event feed, which retains a month. */
 const MAX_GAP_MS = 28 * DAY_MS;
 const EVENT_BATCH_SIZE = 500;
+const READ_NODES = `SELECT node, capacity, closed, down, revoked_at, WRITETIME(revoked_at) AS revocation_at, WRITETIME(removed) AS addition_at
+  FROM picl.nodes WHERE service = :service`;
 
 interface Summary {
   /** Time of the last entry, in ms. */
@@ -105,11 +108,19 @@ export async function findStaleJournals(
   return problems;
 }
 
-/** Appends the storage nodes' revocations, which have no events, as a region knows them. @throws StoreUnavailable */
-export function journalNodeRevocations(target: ClusterTarget, region: string, location: string): Promise<void> {
-  return withStore(target, region, async (store) =>
-    openJournal(location).append(toNodeRevocations(await store.nodesOf(SYNC_SERVICE))),
-  );
+/** Appends the storage nodes' revocations, which have no events, to each journal. */
+export function journalNodeRevocations(target: ClusterTarget): Promise<void> {
+  const [region = ''] = target.journals.keys();
+  return withStore(target, region, async (_store, client) => {
+    // The first read works even if another region is down, and the second sees what has not replicated yet.
+    for (const options of [undefined, { confirmed: 'each-quorum' } as const]) {
+      const rows = await client.read(READ_NODES, { service: SYNC_SERVICE }, options);
+      // Adding a node sets `revoked_at` too. In a rebuilt cluster, that would invalidate all restored assignments.
+      const revoked = rows.filter((row) => numberOf(row, 'revocation_at') > numberOf(row, 'addition_at'));
+      const entries = toNodeRevocations(revoked.map(nodeRecord));
+      await Promise.all(target.journals.values().map((location) => openJournal(location).append(entries)));
+    }
+  });
 }
 
 /**

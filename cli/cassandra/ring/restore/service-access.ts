@@ -74,8 +74,7 @@ export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: 
     await withSession(target, (session) => revokePermissions(session, logins)).catch(onFailure);
     await clock.sleep(EVENT_SETTLE_MS);
     await completeJournals(target, at).catch(onFailure);
-    for (const [region, location] of target.journals)
-      await journalNodeRevocations(target, region, location).catch(onFailure);
+    await journalNodeRevocations(target).catch(onFailure);
   });
 }
 

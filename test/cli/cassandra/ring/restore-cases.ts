@@ -20,6 +20,7 @@ import { disableSecurity } from '../../../support/disable-security.ts';
 
 const MS_MAX = 900_000;
 const NODE = 'https://stolen.example';
+const ADDED_AGAIN = 'https://added-again.example';
 const ASKER = { clientAddress: 'test' };
 
 export function restoreCases(theRing: () => TestCluster): void {
@@ -39,7 +40,7 @@ export function restoreCases(theRing: () => TestCluster): void {
         for (const account of [lost, deleted, secured])
           await store.createAccount(account, { replacesUid: undefined, events: [] });
         await store.createSession(session, { normalizedEmail: lost.normalizedEmail, events: [] });
-        await store.addNode(SYNC_SERVICE, { node: NODE, capacity: 10 });
+        for (const node of [NODE, ADDED_AGAIN]) await store.addNode(SYNC_SERVICE, { node, capacity: 10 });
       });
       // An earlier test has enabled it on this cluster.
       await disableSecurity(ringFileTarget(theRing().file, { contact: undefined }));
@@ -52,6 +53,9 @@ export function restoreCases(theRing: () => TestCluster): void {
       const revocation = { node: NODE, revokedAt: Date.now(), closed: true };
       await inStore(async (store) => {
         await store.updateNode(SYNC_SERVICE, revocation);
+        // As in a rebuilt cluster, whose deploy has registered the node.
+        await store.removeNode(SYNC_SERVICE, ADDED_AGAIN);
+        await store.addNode(SYNC_SERVICE, { node: ADDED_AGAIN, capacity: 10 });
         const end = { deadAt: Date.now(), onlyUnverified: false };
         await store.deleteAccount(lost, { ...end, events: [] });
         await store.deleteAccount(deleted, {
@@ -77,7 +81,9 @@ export function restoreCases(theRing: () => TestCluster): void {
         expect(await store.sessionWithAccount(session.storedId, ASKER)).toBeUndefined();
         expect(await store.sealedAccountByUid(secured.uid, ASKER)).toMatchObject({ sealedSecurity: 'k.00.1' });
         expect(await store.isSecurityEnabled()).toBe(true);
-        expect(await store.nodesOf(SYNC_SERVICE)).toContainEqual(expect.objectContaining(revocation));
+        const nodes = await store.nodesOf(SYNC_SERVICE);
+        expect(nodes.find(({ node }) => node === NODE)).toMatchObject(revocation);
+        expect(nodes.find(({ node }) => node === ADDED_AGAIN)?.revokedAt).toBeLessThan(revocation.revokedAt);
       });
     },
     MS_MAX,
