@@ -91,7 +91,7 @@ export async function install(unpacked: UnpackedBackup, context: RestoreContext)
     announce(formatPlan({ ...prepared, revertedAddresses, store }, plan), context);
     if (keepsAccounts) return;
     if (isAnotherServer) warnings.unshift(...(await confirmReplacement(context)));
-    else if (prepared.accountChanges.outcome !== 'applied') await confirmUnknownAge(context);
+    else await confirmUnknownAge(context);
   };
   let records: StagedRecords;
   if (assignedUids === undefined) {
@@ -214,12 +214,12 @@ async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Prom
 
 /** Without its list of backups, nothing shows whether a folder's intact accounts are newer than the backup's. */
 async function confirmUnknownAge({ folder, yes, dryRun }: RestoreContext): Promise<void> {
-  const list = join(folder, BACKUPS_FILE);
   const accountsFile = join(folder, ACCOUNTS_FILE);
-  if (yes === true || dryRun === true || existsSync(list) || !existsSync(accountsFile)) return;
+  if (yes === true || dryRun === true || !existsSync(accountsFile) || (await readServerId(folder)) !== undefined)
+    return;
   if ((await isUsableStore(accountsFile)) && (await countUsers(folder)) > 0)
     await confirmOrRefuse(
-      `${list} is missing, so the present accounts may be newer than the backup's. Replace them?`,
+      `${join(folder, BACKUPS_FILE)} is missing or empty, so the present accounts may be newer than the backup's. Replace them?`,
       'nothing was restored',
     );
 }
