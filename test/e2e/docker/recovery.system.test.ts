@@ -210,7 +210,7 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     expect(await passwordsIn(second, LATER_LOGIN)).toEqual([LATER_LOGIN.password]);
   });
 
-  test("an update from 0.10.0 and the changelog's way back keep Firefox signed in, and its passwords", async () => {
+  test('an update from 0.10.0 and a return to it keep Firefox signed in, and its passwords', async () => {
     await publish(host, previous);
     await install(host, { guideOf: previous });
     await using firefox = await saveFirstPassword();
