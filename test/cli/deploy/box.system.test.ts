@@ -162,7 +162,7 @@ test('--rollback keeps the sizes that a later deploy has set, and a failing chan
   expect((await project.deploy(['--rollback', '--yes'])).result).toEqual({ code: 0, outcome: 'rolled-back' });
   expect(running()).toEqual(expect.arrayContaining(['"MaxSize":"2"', 't4g.small']));
   expect(running()).not.toContain('t4g.large');
-  expect((await project.deploy(larger())).result).toEqual(DEPLOYED);
+  expect((await project.deploy([...larger(), '--retry'])).result).toEqual(DEPLOYED);
 });
 
 test('a release whose pages derive another key is refused', async () => {
