@@ -21,6 +21,7 @@ import {
   createResetLink,
   type HeldLink,
   holdResetLink,
+  invitedAddress,
   openHeldLink,
   openNewLink,
   sendHeldCode,
@@ -91,9 +92,10 @@ export const existingUser: ExistingUserService = {
       checkExistingUser(target, user, attempt),
     ),
   delete: (environment, region) =>
-    withTarget(environment, { region, accountName: ACCOUNT_NAME }, ({ operator, email }) =>
-      operator.operatorDelete({ account: email }),
-    ),
+    withTarget(environment, { region, accountName: ACCOUNT_NAME }, async ({ operator, email }) => {
+      await operator.operatorDelete({ account: invitedAddress({ email }) });
+      return operator.operatorDelete({ account: email });
+    }),
 };
 
 export async function createExistingUser(target: SmokeTarget): Promise<Creation> {
@@ -259,7 +261,6 @@ async function checkRecovery(
         throw new CheckError('skipped', 'needs a backup code');
       return checkRecoveryKey(target, reset().accountResetToken, recoveryKey);
     });
-  // The old link comes last, because its code revokes the token that the checks above use.
   if (resetLink !== undefined) await checkOldLink(target, resetLink, { ...options, requireNewLink: opened });
 }
 

@@ -4,7 +4,7 @@ import { checkLinkPage } from '../../app/probe/checks/browser.ts';
 import { CheckError } from '../../app/probe/checks/checklist.ts';
 import { clientOf } from '../../app/probe/checks/tokens.ts';
 import type { SmokeTarget } from './access.ts';
-import { secretsOf } from './account.ts';
+import { invite, secretsOf } from './account.ts';
 
 /** A link that is about to expire could do so between two requests, each of which may take 30 s. */
 const EXPIRY_MARGIN_MS = 120_000;
@@ -29,8 +29,14 @@ export async function createResetLink({ operator, email }: SmokeTarget): Promise
   return result.link;
 }
 
+/** The address of the account that has the held link. */
+export function invitedAddress({ email }: Pick<SmokeTarget, 'email'>): string {
+  return email.replace('@', '-invited@');
+}
+
+/** Holds the link that invites a second account, because each new link of the user revokes their earlier one. */
 export async function holdResetLink(target: SmokeTarget): Promise<HeldLink> {
-  const url = await createResetLink(target);
+  const { link: url } = await invite({ ...target, email: invitedAddress(target) });
   const { ttl } = await clientOf(target).forgotStatus(secretsOf(url).token);
   return { url, expiresAt: Date.now() + ttl * 1000 };
 }
@@ -55,7 +61,7 @@ export async function openHeldLink(target: SmokeTarget, link: HeldLink): Promise
   return (await clientOf(target).forgotStatus(secretsOf(link.url).token)).tries;
 }
 
-/** Spends one of the link's three tries, and revokes the account's earlier token for a password reset. */
+/** Spends one of the link's three tries. */
 export async function sendHeldCode(target: SmokeTarget, link: HeldLink): Promise<void> {
   const { token, code } = secretsOf(link.url);
   await clientOf(target).startReset(token, code, { keep: true });

@@ -260,6 +260,7 @@ describe('an existing user', () => {
     );
     expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'changed' });
     expect(await existingUser.delete(environment, 'us-east-1')).toEqual({ outcome: 'unknown-account' });
+    expect(await accounts()).toEqual([]);
   });
 
   test.each([
