@@ -93,6 +93,8 @@ async function openTab(firefox: TestFirefox, url: string): Promise<Page> {
       await visible(page, 'new-key').click();
       await submitForm(page, 'reauthenticate', { password, code: backupCode() });
       recoveryKey = await textOf(page, 'secret');
+      await visible(page, 'saved').click();
+      await visible(page, 'remove-key').wait();
       expect(await first.checkSession()).toBe(true);
     },
     STEP_MS,
