@@ -119,6 +119,8 @@ jobs:
               printf '## %s: %s\n\n' "$stack" "$result"
               # Drops the start-up output and the other debug messages, and indents the rest as a code block.
               awk '/Synthesis time/ { text = ""; next }
+                # The CLI tries the lookup role first, which the policy denies on purpose.
+                /could not be used to assume|^Lookup role .* was not assumed/ { next }
                 /^\[[0-9:]+\] / { isDebug = !/Unchecked Resources|UNKNOWN drift status|drift status is UNKNOWN/; sub(/^[^ ]+ /, ""); if (isDebug) next }
                 /^[A-Z]/ || /Number of resources/ { isDebug = 0 }
                 !isDebug && NF { text = text "    " $0 "\n" }

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { App, CfnResource, Stack } from 'aws-cdk-lib';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import type { Operations } from '../../tools/rehearse/aws/api-proxy.ts';
+import { AwsApiError } from '../../tools/rehearse/aws/response.ts';
 import { sandboxEnvironment } from '../../tools/rehearse/sandbox-environment.ts';
 import { type AwsApi, startAwsApi } from '../support/aws-api.ts';
 import { tempDir } from '../support/temp-dir.ts';
@@ -41,6 +42,10 @@ const OTHER_DRIFTS: Readonly<Record<string, object>> = {
   'mixed-vague': modified(),
 };
 const OPERATIONS: Operations = {
+  // The CLI tries the bootstrap's lookup role first, which `docs/drift-policy.json` denies.
+  'sts:AssumeRole': () => {
+    throw new AwsApiError('AccessDenied', 'explicit deny in an identity-based policy');
+  },
   'cloudformation:DetectStackDrift': ({ parameters }) => ({ StackDriftDetectionId: String(parameters['StackName']) }),
   'cloudformation:DescribeStackDriftDetectionStatus': ({ parameters }) => {
     const stack = String(parameters['StackDriftDetectionId']);
@@ -117,14 +122,14 @@ function detectDrift(
 }
 
 test(
-  'without drift it passes, names what was not checked, and assumes no role',
+  'without drift it passes with its own role, and names what was not checked',
   async () => {
     const { summary, ...result } = await detectDrift('good');
     expect(result).toEqual({ status: 0, annotations: null });
     expect(summary.match(/^## .*/gm)).toEqual(['## good-same: passed', '## good-secrets: not checked']);
     expect(summary).toContain('    Unchecked Resources\n    [ ] AWS::SNS::Topic Other Other\n');
     expect(api.parametersOf('DetectStackDrift')).toHaveLength(1);
-    expect(api.parametersOf('AssumeRole')).toEqual([]);
+    expect(summary).not.toContain('assume');
   },
   TIMEOUT_MS,
 );
