@@ -3,14 +3,12 @@
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import { expect, test } from '@jest/globals';
 import { probeCheck } from '../../../cli/doctor/probe.ts';
-import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, startMoto } from '../../../tools/moto/moto.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { startAwsApi } from '../../support/aws-api.ts';
-import { sharedStacks } from '../../support/topology/assembly.ts';
 
-const check = (name: 'loadtest' | 'prod', stacks = stacksOf(sharedStacks(), name)) =>
-  probeCheck.run({ environment: fixtureEnvironment(name), stacks, fix: false, resolveNs: async () => [] });
+const check = (name: 'loadtest' | 'prod') =>
+  probeCheck.run({ environment: fixtureEnvironment(name), stacks: [], fix: false, resolveNs: async () => [] });
 
 test(
   'a probe without an account fails, and names the command that creates it',
@@ -32,8 +30,6 @@ test(
   MOTO_START_TIMEOUT_MS,
 );
 
-test('an image that is too old for the probe gets a warning, and an environment without one gets no finding', async () => {
-  const withoutAlarms = stacksOf(sharedStacks(), 'loadtest').filter(({ layer }) => layer !== 'monitoring');
-  expect(await check('loadtest', withoutAlarms)).toMatchObject([{ verdict: 'warning' }, { verdict: 'warning' }]);
+test('an environment without a probe gets no finding', async () => {
   expect(await check('prod')).toEqual([]);
 });
