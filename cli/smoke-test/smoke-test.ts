@@ -97,7 +97,7 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   await check('Sync record', async () => {
     await checkSyncRecord(storage());
     // The account page asks for the usage. That fails while a deploy is still creating the node, so it is skipped then.
-    await client.syncData(session().sessionToken);
+    await client.syncData(session().sessionToken, { details: true });
   });
   await check('Sync uploads', () => checkSyncUploads(storage()));
   await check('delete account', async () => {
