@@ -68,7 +68,8 @@ function writeRecording(recording: Recording): void {
     const isSignedOut = async () => messages.some(({ url }) => url.startsWith('/v1/session/destroy'));
     await until('signed out', isSignedOut, FIREFOX_WAIT);
 
-    const used = protocolOf(messages.slice(signUpRequests));
+    // In a slow run, the box checks its own public URL meanwhile, without a user agent.
+    const used = protocolOf(messages.slice(signUpRequests).filter(({ headers }) => 'user-agent' in headers));
     if (process.env['RECORD_FIREFOX'] === 'true') {
       const { firefoxVersions, requests } = readRecording();
       writeRecording({
