@@ -68,7 +68,7 @@ async function firedDuringDeploy(options: readonly string[], idle?: Span) {
 test('the upgrade, a rolling deploy that also turns on the probe, adds alarms and fires none', async () => {
   expect(await listNewAlarms()).toEqual([]);
   expect(await firedDuringDeploy([])).toEqual({});
-  expect(await listNewAlarms()).toHaveLength(2);
+  expect(await listNewAlarms()).toHaveLength(4);
 });
 
 const idle = causeCases(
