@@ -93,8 +93,9 @@ export const existingUser: ExistingUserService = {
     ),
   delete: (environment, region) =>
     withTarget(environment, { region, accountName: ACCOUNT_NAME }, async ({ operator, email }) => {
+      const result = await operator.operatorDelete({ account: email });
       await operator.operatorDelete({ account: invitedAddress({ email }) });
-      return operator.operatorDelete({ account: email });
+      return result;
     }),
 };
 

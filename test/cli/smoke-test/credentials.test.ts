@@ -28,8 +28,8 @@ const HELD = {
 /**
  * The kinds that the account does not hold. "Existing users" in docs/reference/commands.md summarizes them.
  *
- * Two more have no name in the code. An unused invitation is a reset link for a new account, and the smoke test opens a
- * new one. Refresh tokens of the OAuth clients that an operator configures are not checked.
+ * Two more have no name in the code. The old reset link is an invitation, so none belongs to an account with a password.
+ * Refresh tokens of the OAuth clients that an operator configures are not checked.
  */
 const EXCEPTIONS = [
   // Clients renew access tokens, Sync tokens and BrowserID certificates by themselves. The checks get new ones.
