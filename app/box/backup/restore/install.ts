@@ -201,9 +201,7 @@ export function announce(text: string, { json, choosesArchive, output }: Restore
  * @returns the warning, if the folder has users
  */
 async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Promise<readonly string[]> {
-  const accountsFile = join(folder, ACCOUNTS_FILE);
-  if (!existsSync(accountsFile)) return [];
-  const users = (await isUsableStore(accountsFile)) ? await countUsers(folder) : 'unknown';
+  const users = await countPresentUsers(folder);
   if (users === 0) return [];
   const server = describeServer({ serverId: await readServerId(folder), serverUrl: await readServerUrl(folder) });
   const owner = `another server: ${server}; users: ${users}`;
@@ -214,14 +212,20 @@ async function confirmReplacement({ folder, yes, dryRun }: RestoreContext): Prom
 
 /** Without its list of backups, nothing shows whether a folder's intact accounts are newer than the backup's. */
 async function confirmUnknownAge({ folder, yes, dryRun }: RestoreContext): Promise<void> {
+  if (yes === true || dryRun === true || (await readServerId(folder)) !== undefined) return;
+  const users = await countPresentUsers(folder);
+  if (users === 0 || users === 'unknown') return;
+  await confirmOrRefuse(
+    `${join(folder, BACKUPS_FILE)} is missing or empty, so the present accounts may be newer than the backup's. Replace them?`,
+    'nothing was restored',
+  );
+}
+
+/** @returns `unknown` if the folder's accounts database is unusable */
+async function countPresentUsers(folder: string): Promise<number | 'unknown'> {
   const accountsFile = join(folder, ACCOUNTS_FILE);
-  if (yes === true || dryRun === true || !existsSync(accountsFile) || (await readServerId(folder)) !== undefined)
-    return;
-  if ((await isUsableStore(accountsFile)) && (await countUsers(folder)) > 0)
-    await confirmOrRefuse(
-      `${join(folder, BACKUPS_FILE)} is missing or empty, so the present accounts may be newer than the backup's. Replace them?`,
-      'nothing was restored',
-    );
+  if (!existsSync(accountsFile)) return 0;
+  return (await isUsableStore(accountsFile)) ? countUsers(folder) : 'unknown';
 }
 
 /**
