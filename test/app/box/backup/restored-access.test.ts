@@ -22,8 +22,8 @@ const read = (name: string) => JSON.parse(readFileSync(at(name), 'utf8'));
 const setHost = (accountsHost: string) =>
   writeFileSync(at(SIGNING), JSON.stringify({ ...read(SIGNING), accountsHost }));
 const backUp = () => command('backup', join(parent, 'box.tar.gz'), '--data', at(''));
-const restore = async () =>
-  JSON.parse((await command('restore', join(parent, 'box.tar.gz'), '--data', at(''), '--json', '--yes')).stdout);
+const restore = async (...options: string[]) =>
+  JSON.parse((await command('restore', join(parent, 'box.tar.gz'), '--data', at(''), '--json', ...options)).stdout);
 
 beforeEach(async () => {
   parent = tempDir(memoryTmpdir());
@@ -43,7 +43,7 @@ test.each<[string, () => void, string[]]>([
   await backUp();
   writeFileSync(at(LIST), '{"uids":["bob"]}');
   lose();
-  const { warnings } = await restore();
+  const { warnings } = await (existsSync(at('backups')) ? restore() : restore('--yes'));
   expect(read(LIST)).toEqual({ uids });
   if (uids.includes('ana')) expect(warnings).toContainEqual(WENT_BACK);
   else expect(warnings).not.toContainEqual(WENT_BACK);

@@ -23,8 +23,8 @@ let box: StoppedBox;
 let clock: { ms: number };
 const recordsFile = () => join(box.folder, 'records.sqlite');
 const backUp = () => command('backup', join(root, 'backup.tar.gz'), '--data', box.folder);
-const restore = async (file = join(root, 'backup.tar.gz')) =>
-  JSON.parse((await command('restore', file, '--data', box.folder, '--json', '--yes')).stdout);
+const restore = async (file = join(root, 'backup.tar.gz'), ...options: string[]) =>
+  JSON.parse((await command('restore', file, '--data', box.folder, '--json', ...options)).stdout);
 const saveMeta = (user: HistoryUser) =>
   user.device('PUT', '/storage/meta/global', { body: { payload: JSON.stringify(GLOBAL) } });
 
@@ -103,7 +103,7 @@ test('a folder that is older than the backup keeps only the histories that were 
   await backUp();
   copyFileSync(join(root, 'older'), recordsFile());
   rmSync(join(box.folder, 'backups'));
-  expect((await restore()).plan).toMatchObject({
+  expect((await restore(undefined, '--yes')).plan).toMatchObject({
     present: 'intact',
     isFolderNewer: false,
     groups: { historyKept: { users: ['ben'] }, historyLost: { users: ['ana'] } },

@@ -24,8 +24,8 @@ beforeEach(async () => {
 afterEach(() => folder.remove());
 
 const backUp = () => command('backup', join(folder.path, 'box.tar.gz'), '--data', box.folder);
-const restore = async (to = box.folder) =>
-  JSON.parse((await command('restore', join(folder.path, 'box.tar.gz'), '--data', to, '--json', '--yes')).stdout);
+const restore = async (to = box.folder, ...options: string[]) =>
+  JSON.parse((await command('restore', join(folder.path, 'box.tar.gz'), '--data', to, '--json', ...options)).stdout);
 const secret = (name: string) => readFile(join(box.folder, name), 'utf8');
 const lose = (name: string) => rm(join(box.folder, name));
 const startOnce = async () => (await openDataFolder(box.folder)).unlock();
@@ -153,7 +153,7 @@ describe('restored storage node secrets', () => {
     const older = join(folder.path, 'older');
     await cp(box.folder, older, { recursive: true });
     await backUp();
-    expect(await restore(older)).toMatchObject({ accounts: 'restored', oldNodeSecrets: [] });
+    expect(await restore(older, '--yes')).toMatchObject({ accounts: 'restored', oldNodeSecrets: [] });
     expect((await start(older))[OWN]).not.toEqual(before[OWN]);
   });
 
