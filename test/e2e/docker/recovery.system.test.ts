@@ -72,6 +72,14 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     return await passwordsIn(firefox, login);
   }
 
+  async function expectBothPasswordsOnNewProfile(): Promise<void> {
+    await using second = await openFirefox(host, await connect());
+    await signIn(second, ANA);
+    await syncs(second);
+    expect(await passwordsIn(second)).toEqual([LOGIN.password]);
+    expect(await passwordsIn(second, LATER_LOGIN)).toEqual([LATER_LOGIN.password]);
+  }
+
   /** Updates to the working tree with the guide's commands. */
   async function update(): Promise<void> {
     const findImage = () => inClone("docker inspect --format '{{.Image}}' $(docker compose ps -q picl-idp)");
@@ -203,11 +211,7 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     await update();
     await dataOf(firefox).saveLogin(LATER_LOGIN);
     await syncs(firefox);
-    await using second = await openFirefox(host, await connect());
-    await signIn(second, ANA);
-    await syncs(second);
-    expect(await passwordsIn(second)).toEqual([LOGIN.password]);
-    expect(await passwordsIn(second, LATER_LOGIN)).toEqual([LATER_LOGIN.password]);
+    await expectBothPasswordsOnNewProfile();
   });
 
   test('an update from 0.10.0 and a return to it keep Firefox signed in, and its passwords', async () => {
@@ -224,10 +228,6 @@ const SLOW = { timeoutMs: 600_000, intervalMs: 1000 };
     await connect();
     expect(await piclIdp(host, '--version')).toContain('0.10.0');
     await syncs(firefox);
-    await using second = await openFirefox(host, await connect());
-    await signIn(second, ANA);
-    await syncs(second);
-    expect(await passwordsIn(second)).toEqual([LOGIN.password]);
-    expect(await passwordsIn(second, LATER_LOGIN)).toEqual([LATER_LOGIN.password]);
+    await expectBothPasswordsOnNewProfile();
   });
 });
