@@ -16,7 +16,7 @@ const journalEntry = z.discriminatedUnion('kind', [
   z.object({ kind: z.enum(['reset', 'passwordChange']), uid, at, generation: z.int().positive() }),
   // The account's whole security record, encrypted, and the one field of it that a restore must read.
   z.object({ kind: z.literal('security'), uid, at, sealed: z.string(), minGeneration: z.int().optional() }),
-  // A restore writes one for each storage node. `at` is the node's `revokedAt`.
+  // A restore writes one for each revoked storage node. `at` is the node's `revokedAt`.
   z.object({ kind: z.literal('nodeRevocation'), at, node: z.string(), closed: z.boolean(), down: z.boolean() }),
   // Distinguishes an idle journal from one whose writer was not running.
   z.object({ kind: z.literal('heartbeat'), at }),
